@@ -7,6 +7,9 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Findings;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.store.DeadHostStall;
@@ -70,9 +73,13 @@ public record ClusterCheck(
           store.address().lockspacePath() + ": " + e.detail() + " (" + e.code() + ")",
           remedy(store, e.code()));
     } catch (LeaseFailure e) {
-      found.unsafe(Topic.LOCKSPACE, e.message(), NO_GUEST);
+      found.add(refusal(ProblemKind.JOIN_FAILED, e).with(Field.STORE, store.path()));
     }
     found.add(store.checkLeases());
+  }
+
+  private static Problem refusal(ProblemKind kind, LeaseFailure why) {
+    return Topic.LOCKSPACE.unsafe(kind, why.message(), NO_GUEST);
   }
 
   private static String remedy(LeaseStore store, ErrorCode fault) {
@@ -101,7 +108,7 @@ public record ClusterCheck(
       known.requireNew();
       new NewLockspace(host, store.address()).requireNoLeases();
     } catch (LeaseFailure e) {
-      found.unsafe(Topic.LOCKSPACE, e.message(), NO_GUEST);
+      found.add(refusal(ProblemKind.JOIN_FAILED, e).with(Field.STORE, store.path()));
       return;
     } catch (StorageException e) {
       // The check of the leases reports this error.
@@ -125,7 +132,12 @@ public record ClusterCheck(
       requireShared(known);
       known.requireSame(lockspace.identity());
       known.requireCurrent();
-      new AdditionalStores(host, store).requireNone();
+      try {
+        new AdditionalStores(host, store).requireNone();
+      } catch (LeaseFailure e) {
+        found.add(refusal(ProblemKind.ADDITIONAL_STORES, e));
+        return;
+      }
     } else {
       known.requireSame(lockspace.identity());
     }

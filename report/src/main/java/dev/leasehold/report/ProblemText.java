@@ -21,6 +21,11 @@ public final class ProblemText {
   /** The label of a line that says that guests are in danger, or that none can be started. */
   public static final String NOT_PROTECTED = "NOT PROTECTED: ";
 
+  /** The remedy for a daemon that does not answer. On a starved host, its successor comes too late. */
+  public static final String SPARE_SLOW_DAEMON =
+      "check its log (journalctl -u leasehold) and the load of this host; do not restart it on an"
+          + " overloaded host, because it may still renew the leases, and its successor may be too late";
+
   private static final String UNKNOWN_TIME = "an unknown time";
 
   private static final String CHECK_STORAGE = "check the storage now";
@@ -275,7 +280,7 @@ public final class ProblemText {
       case GUEST_RECORD_DAMAGED ->
           new Words(
               file + " is refused: " + cause + ". This host does not start its guest by itself",
-              "start it by hand, or remove the file");
+              "start it by hand, or move the file out of the store; keep it, because it may have the only copy of UEFI variables or TPM state");
       case HOST_LOSS_NOT_COVERED ->
           new Words(
               "if host %s died now, these HA guests would not fail over: %s"
@@ -292,13 +297,13 @@ public final class ProblemText {
       case FAILOVER_FAILS -> new Words("failover does not work: " + cause);
       case STORAGE_OUTAGE ->
           new Words(
-              "the storage of %s has not answered since %s; guests are kept until %s at most, because %s"
-                  .formatted(store, since(problem), time(problem, Field.UNTIL), cause),
+              "the storage of %s has not answered since %s; guests are kept for now, because %s, but %s"
+                  .formatted(store, since(problem), cause, stopTimes(problem)),
               "bring the storage back");
       case STORAGE_FULL ->
           new Words(
-              "the storage of %s is full, so this host cannot renew its leases; guests are stopped at %s at the latest"
-                  .formatted(store, time(problem, Field.UNTIL)),
+              "the storage of %s is full, so this host cannot renew its leases; guests %s"
+                  .formatted(store, stopTimes(problem)),
               "free some space there now, or raise the quota");
       case STORAGE_NEARLY_FULL ->
           new Words(
@@ -349,7 +354,7 @@ public final class ProblemText {
       case REPORT_UNAVAILABLE ->
           new Words(
               "the daemon's report cannot be read at %s: %s".formatted(file, cause),
-              "check its log (journalctl -u leasehold), or restart it: systemctl restart leasehold");
+              SPARE_SLOW_DAEMON);
       case DAEMON_DOWN -> new Words(cause, "start it: systemctl start leasehold");
       case DAEMON_UNREACHABLE -> new Words("the daemon of this host cannot be queried: " + cause);
       case STORE_UNREADABLE -> new Words(cause, "check the storage of the lease directory");
@@ -365,6 +370,17 @@ public final class ProblemText {
           new Words(
               cause);
     };
+  }
+
+  /** Gives both bounds, because the later one holds only while the other hosts renew their promises. */
+  private static String stopTimes(Problem problem) {
+    String latest = "are stopped at " + time(problem, Field.UNTIL) + " at the latest";
+    if (problem.get(Field.EARLIEST).equals(problem.get(Field.UNTIL))) {
+      return latest;
+    }
+    return problem.time(Field.EARLIEST).isPresent()
+        ? "can be stopped as early as " + time(problem, Field.EARLIEST) + ", and " + latest
+        : "can be stopped at any time, and " + latest;
   }
 
   private static Words failoverComing(Problem problem) {

@@ -34,10 +34,8 @@ import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
-import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.json.Json;
 import java.io.IOException;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -54,8 +52,8 @@ import picocli.CommandLine.Option;
         """
         Checks the configuration, the lease directory, the lockspace and this host's
         id in it, the watchdog, and whether libvirt asks for leases and a daemon
-        answers. It prints each problem with what to do about it. Run it as root on
-        every host.
+        answers. It prints each problem, also those of the daemon, with what to do
+        about it. Run it as root on every host.
 
         The command changes nothing. It only creates and removes one small file in the
         lease directory.
@@ -104,7 +102,7 @@ public final class CheckCommand extends Subcommand {
     }
     findings.addAll(FailoverInquiry.check(leases, files.config(), terminal));
     findings.addAll(outages(leases, files.config(), host));
-    List<CheckLine> lines = CheckLine.of(problemsOfHost(leases), findings, accepted);
+    List<CheckLine> lines = CheckLine.of(LocalHost.ask(leases).problems(), findings, accepted);
     boolean isSafe = count(lines, Label.UNSAFE) == 0;
     terminal.endProgress();
     if (json) {
@@ -203,29 +201,6 @@ public final class CheckCommand extends Subcommand {
         .filter(space -> space.health() != Health.JOINING)
         .map(DaemonSpace::hostId)
         .orElse(0L);
-  }
-
-  /** Returns the problems that {@code status} shows, too. */
-  private static List<Problem> problemsOfHost(LeaseDirectory leases) {
-    Instant now = HostPorts.clock().wallTime();
-    LocalHost host = LocalHost.ask(leases);
-    Optional<DaemonReport> facts = host.daemon().reportIfAnswered();
-    List<Problem> found = new ArrayList<>();
-    facts
-        .flatMap(DaemonReport::obstacle)
-        .map(it -> it.get(Field.CAUSE))
-        .map(message -> Topic.DAEMON.warning(message, "no guest can be started here"))
-        .ifPresent(found::add);
-    facts.map(DaemonReport::watchdog).flatMap(CheckCommand::upcomingReset).ifPresent(found::add);
-    host.abandoned()
-        .ifPresent(it -> found.add(Topic.DAEMON.unsafe(it.message(now), it.remedy(now))));
-    facts.map(DaemonReport::problems).ifPresent(found::addAll);
-    return found;
-  }
-
-  /** Reports that the watchdog is going to reset this host. */
-  static Optional<Problem> upcomingReset(DaemonWatchdog watchdog) {
-    return watchdog.resetIn().map(_ -> Topic.WATCHDOG.unsafe(watchdog.description(), ""));
   }
 
   private static long count(List<CheckLine> lines, Label label) {

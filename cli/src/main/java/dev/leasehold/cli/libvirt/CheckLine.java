@@ -57,8 +57,8 @@ record CheckLine(Label level, String topic, String words, Optional<String> remed
   private static Problem weighed(Problem problem) {
     boolean endangersDisks =
         switch (problem.topic()) {
-          case FAILOVER, OUTAGE -> false;
-          default -> true;
+          case FAILOVER, OUTAGE, HOST_ID -> false;
+          default -> problem.kind() != ProblemKind.JOIN_FAILED && problem.kind() != ProblemKind.STORE_MISSING;
         };
     return problem.severity() == Severity.CRITICAL && !endangersDisks
         ? problem.withSeverity(Severity.WARNING)

@@ -94,8 +94,7 @@ record HostVerdict(Usage usage, List<Problem> problems) {
               mute.why(),
               mute.isForbidden()
                   ? "run this as root"
-                  : "check its log (journalctl -u leasehold); if it hangs: systemctl restart"
-                      + " leasehold");
+                  : ProblemText.SPARE_SLOW_DAEMON);
       case DaemonAnswer.Answered told -> {
         DaemonStanding standing = host.standing(told.facts());
         boolean elsewhere = standing.disks().isElsewhere() && !belongsToDaemon;

@@ -15,6 +15,7 @@ import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.RunningGuest;
+import dev.leasehold.linux.ProcFile;
 import dev.leasehold.report.LossReport;
 import dev.leasehold.report.hostdaemon.DaemonAnswer;
 import dev.leasehold.report.hostdaemon.DaemonHeld;
@@ -22,9 +23,9 @@ import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.hostdaemon.DaemonInquiry.Responsiveness;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
-import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.verdict.DaemonStanding;
 import dev.leasehold.report.verdict.StopOutcomes;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
@@ -190,9 +191,17 @@ public record LocalHost(
         id -> noted().isEmpty() || liveHolders().anyMatch(one -> one.process().equals(id)));
   }
 
-  /** Returns the problems that are known without the storage, the most urgent first. */
+  /**
+   * Returns the problems of the daemon, the most urgent first. A daemon that does not run counts
+   * only if it has left holders behind.
+   */
   public List<Problem> problems() {
-    return HostVerdict.ofGuests(this).problems();
+    if (daemon instanceof DaemonAnswer.Answered told) {
+      return standing(told.facts()).problems(HostPorts.clock().wallTime());
+    }
+    return daemon instanceof DaemonAnswer.Absent && abandoned().isEmpty()
+        ? List.of()
+        : HostVerdict.ofGuests(this).problems();
   }
 
   /** The state of this host, from the daemon's report and from its files. */
@@ -205,34 +214,42 @@ public record LocalHost(
    * Leases that are still in use although the daemon no longer renews them.
    *
    * @param hangs true if the daemon hangs, false if it does not run
+   * @param mayRenew whether the daemon may be merely slow, and so may still renew the leases
    * @param holders the holders that still run
    * @param lost when the leases expire
-   * @param taken when other hosts can take them
-   * @param reset whether a watchdog resets this host by then
+   * @param reset whether a watchdog resets this host after that
    */
   public record Abandoned(
-      boolean hangs, HolderNames holders, Instant lost, Instant taken, boolean reset) {
+      boolean hangs, boolean mayRenew, HolderNames holders, Instant lost, boolean reset) {
     /** Describes the danger at the time {@code now}. */
     public String message(Instant now) {
       String first =
           hangs
               ? "the daemon hangs, but " + holders.describe("runs", "run")
               : "the daemon does not run, but " + holders.describe("does", "do");
-      String then = ClockTime.of(taken, now);
+      String then = ClockTime.of(lost, now);
       if (now.isBefore(lost)) {
-        return first + ": nobody renews their leases, which are lost at " + ClockTime.of(lost, now);
+        return first
+            + (mayRenew
+                ? ": their leases are lost at " + then + ", unless it renews them"
+                : ": nobody renews their leases, which are lost at " + then);
       }
-      if (reset) {
-        return first + ": their leases are lost, and this host is reset at " + then;
-      }
+      // The journal lacks the watchdog's timeout, so the time of what follows is not known.
       return first
-          + (now.isBefore(taken)
-              ? ": their leases are lost, and other hosts can take the disks at " + then
-              : ": other hosts can take the disks since " + then + ", which risks split brain");
+          + ": their leases were lost at "
+          + then
+          + ", and "
+          + (reset
+              ? "this host can be reset at any moment"
+              : "other hosts can take the disks at any moment, which risks split brain");
     }
 
     /** Says what the administrator should do. */
     public String remedy(Instant now) {
+      if (mayRenew && now.isBefore(lost)) {
+        return "relieve this host if it lacks processor time or memory; restart the daemon only if"
+            + " it lacks neither, and that time no longer advances";
+      }
       String start = hangs ? "restart" : "start";
       return start
           + (now.isBefore(lost) ? " it before that" : " it now, and it stops them")
@@ -260,7 +277,15 @@ public record LocalHost(
       return Optional.empty();
     }
     Instant lost = HostPorts.clock().wallTime().plus(known.good(path, boot).orElse(Duration.ZERO));
-    Instant taken = lost.plusSeconds(DaemonWatchdog.DEFAULT_FIRE_TIMEOUT);
-    return Optional.of(new Abandoned(known.running(), holders, lost, taken, known.guarded()));
+    boolean mayRenew = known.running() && !isStopped(known.left().program());
+    return Optional.of(new Abandoned(known.running(), mayRenew, holders, lost, known.guarded()));
+  }
+
+  private static boolean isStopped(ProcessId process) {
+    try {
+      return ProcFile.Stat.of(ProcFile.of(process.pid())).isStopped();
+    } catch (IOException e) {
+      return true; // The process has just ended.
+    }
   }
 }

@@ -4,28 +4,23 @@ package dev.leasehold.cli.libvirt;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.leasehold.cluster.fault.Problem;
-import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.CommandLines;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.testkit.JsonReader;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -76,19 +71,6 @@ class CheckCommandTest {
             "          -> set auto_disk_leases = 1, unless every guest has <lease> elements");
     long unsafe = lines().stream().filter(line -> line.startsWith("UNSAFE   ")).count();
     assertThat(lines().getLast()).startsWith("UNSAFE: " + unsafe + " to fix");
-  }
-
-  @Test
-  void aComingResetIsUnsafe() {
-    assertThat(CheckCommand.upcomingReset(watchdog(Optional.empty()))).isEmpty();
-    Problem found =
-        CheckCommand.upcomingReset(watchdog(Optional.of(Duration.ofSeconds(40)))).orElseThrow();
-    assertThat(found.severity()).isEqualTo(Severity.CRITICAL);
-    assertThat(found.cause()).startsWith("THIS HOST IS RESET at ");
-  }
-
-  private static DaemonWatchdog watchdog(Optional<Duration> resetIn) {
-    return new DaemonWatchdog(Optional.empty(), true, Optional.of(1L), 1, 60, resetIn);
   }
 
   @Test

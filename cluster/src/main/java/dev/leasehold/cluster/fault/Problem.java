@@ -55,8 +55,10 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     END,
     /** The time at which the problem began, in ISO 8601. */
     SINCE,
-    /** The time until which guests are safe, or wait for their failover, in ISO 8601. */
+    /** The time at which guests are stopped at the latest, or fail over, in ISO 8601. */
     UNTIL,
+    /** The time at which guests are stopped if no further promise arrives, in ISO 8601. */
+    EARLIEST,
     /** Whether a host or a storage answers: {@code true} or {@code false}. */
     REACHABLE,
     /** Who holds or held leases, in words for people. */

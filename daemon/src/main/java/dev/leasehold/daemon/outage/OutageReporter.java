@@ -69,7 +69,7 @@ public final class OutageReporter implements LeaseListener {
   @Override
   public void survivesOutage(Name lockspace) {
     standingIn(lockspace)
-        .map(standing -> space.full(standing).orElseGet(() -> inProgress(standing)))
+        .map(standing -> withEarliestStop(space.full(standing).orElseGet(() -> inProgress(standing)), standing))
         .ifPresent(context.problems()::begin);
   }
 
@@ -136,9 +136,9 @@ public final class OutageReporter implements LeaseListener {
       report.addOutage(outageOf(standing));
       Optional<Problem> full = space.full(standing);
       if (full.isPresent()) {
-        report.addProblem(full.get());
+        report.addProblem(withEarliestStop(full.get(), standing));
       } else if (standing.view().isSurviving()) {
-        report.addProblem(inProgress(standing));
+        report.addProblem(withEarliestStop(inProgress(standing), standing));
       } else {
         space.nearlyFull().ifPresent(report::addProblem);
         lostProtection(standing).ifPresent(report::addProblem);
@@ -213,6 +213,17 @@ public final class OutageReporter implements LeaseListener {
     return view.hasLeaseholdFormat()
         && config.outages().tolerance().isPositive()
         && (view.terms().isPresent() || view.fault().isPresent() || !view.unconverted().isEmpty());
+  }
+
+  /** No time is certain while another client of the watchdog can have this host reset. */
+  private Problem withEarliestStop(Problem outage, OutageStanding standing) {
+    if (watchdogClients.obstacleTo(standing.store().lockspacePath()).isPresent()) {
+      return outage;
+    }
+    Instant earliest =
+        context.clock().wallTime().plus(standing.view().remaining()).truncatedTo(ChronoUnit.SECONDS);
+    return outage.with(
+        Field.EARLIEST, outage.time(Field.UNTIL).filter(earliest::isAfter).orElse(earliest));
   }
 
   private Problem inProgress(OutageStanding standing) {

@@ -4,6 +4,7 @@ package dev.leasehold.libvirt.check;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.WatchdogChoice;
 import dev.leasehold.cluster.fault.CheckResult;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.linux.watchdog.KernelWatchdogs;
@@ -34,6 +35,7 @@ final class WatchdogCheck {
     WatchdogChoice choice = config.watchdog();
     if (choice == WatchdogChoice.NONE) {
       return Topic.WATCHDOG.unsafe(
+          ProblemKind.NO_WATCHDOG,
           "watchdog = \"none\"" + WITHOUT,
           "run wdmd and set watchdog = \"auto\"; to accept the risk, add --accept watchdog");
     }
@@ -49,6 +51,7 @@ final class WatchdogCheck {
       return ofDevices(host, devices, candidates);
     }
     return Topic.WATCHDOG.unsafe(
+        ProblemKind.NO_WATCHDOG,
         (choice == WatchdogChoice.DEVICE
                 ? "there is no device " + path
                 : "wdmd does not run" + (device ? "" : ", and there is no watchdog device"))
@@ -83,7 +86,7 @@ final class WatchdogCheck {
       }
       faults.add(fault.get());
     }
-    return Topic.WATCHDOG.unsafe(String.join("; ", faults) + WITHOUT, LOAD_SOFTDOG);
+    return Topic.WATCHDOG.unsafe(ProblemKind.NO_WATCHDOG, String.join("; ", faults) + WITHOUT, LOAD_SOFTDOG);
   }
 
   private static CheckResult ofWdmd(KernelWatchdogs devices, String path, LeaseholdConfig config) {

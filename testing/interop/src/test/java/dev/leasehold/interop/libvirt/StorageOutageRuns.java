@@ -150,7 +150,7 @@ class StorageOutageRuns {
 
     lab.fault("hang", LEASES, "a", "b");
     assertThat(awaitStatus(lab, "a", "STORAGE OUTAGE"))
-        .contains("guests are kept until", "because labb promises to wait");
+        .contains("can be stopped as early as", "because labb promises to wait");
     assertThat(lab.leasehold("a", "guests").succeeded().output())
         .containsPattern("NOT CURRENT: the storage of \\S+ does not answer; last read at ")
         .containsPattern("\nmail +(running|active) +laba");
