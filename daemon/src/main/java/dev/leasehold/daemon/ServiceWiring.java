@@ -43,6 +43,7 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
   private void startWithLibvirt(Settings.Leases settings) throws IOException {
     LeaseholdConfig config = settings.config();
     ClusterService cluster = new ClusterService(context, config, settings.version());
+    context.problems().mutes().follow(cluster.cluster()::mutes);
     FailoverService failover = new FailoverService(context, config, cluster);
     StatusProvider status = statusProvider(settings, Optional.of(failover));
 

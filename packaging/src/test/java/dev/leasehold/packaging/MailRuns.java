@@ -54,7 +54,7 @@ class MailRuns {
           systemctl start postfix; rm /var/mail/*
           """);
       assertDelivery(host, "Postfix");
-      host.until("leasehold events --json | grep resolved | grep notify_fails");
+      host.until("! " + PROBLEM);
       host.until("! pgrep -fx 'sleep 4711'");
     }
   }

@@ -346,7 +346,7 @@ public final class ProblemText {
       case NOTIFY_FAILS ->
           new Words(
               "notify_command has failed (" + cause + "), so alarms may reach nobody",
-              "To see why, run as root: leasehold test-notify");
+              "to see why, run as root: leasehold test-notify");
       case DAEMON_ENDING ->
           new Words(
               "the daemon %s at %s, and keeps running for %s"

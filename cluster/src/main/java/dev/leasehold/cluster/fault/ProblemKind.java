@@ -322,8 +322,7 @@ public enum ProblemKind {
           NO_ROOM_FOR_LEASES,
           SERVICE_UNAVAILABLE,
           NOTIFY_FAILS,
-          CONFIGURATION_PENDING,
-          FOREIGN_FILES ->
+          CONFIGURATION_PENDING ->
           true;
       default -> false;
     };

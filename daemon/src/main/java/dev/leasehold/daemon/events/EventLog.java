@@ -64,6 +64,7 @@ public final class EventLog implements LeaseListener {
   private final SequencedSet<String> repeatable = new LinkedHashSet<>();
 
   private final List<SlowQueue<DaemonEvent>> queues = new CopyOnWriteArrayList<>();
+  private volatile Optional<Notifier> notifier = Optional.empty();
   private volatile Optional<LeaseManager> engine = Optional.empty();
 
   /**
@@ -102,6 +103,17 @@ public final class EventLog implements LeaseListener {
   /** Forwards all further events to this queue, too. */
   public void handTo(SlowQueue<DaemonEvent> queue) {
     queues.add(queue);
+  }
+
+  /** Forwards further events to {@code notify_command}, with a queue of this capacity. */
+  public void notifyBy(Notifier sender, int capacity) {
+    notifier = Optional.of(sender);
+    handTo(new SlowQueue<>("leasehold-notify", capacity, Notifier::wants, sender));
+  }
+
+  /** Returns the notifier; empty if the daemon has no {@code notify_command}. */
+  public Optional<Notifier> notifier() {
+    return notifier;
   }
 
   /** Waits until all events are delivered, but no longer than {@code limit} for each queue. */

@@ -1,36 +1,45 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.FailureMessages;
 import dev.leasehold.console.Printable;
 import dev.leasehold.daemon.command.ConfiguredCommand;
+import dev.leasehold.daemon.command.ConfiguredCommand.Children;
 import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.daemon.log.SlowQueue;
 import dev.leasehold.lease.Clock;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.function.Consumer;
 
 /**
- * Calls {@code notify_command} for one event after the other. The newest event is retried until the
- * command succeeds, because the fault that cuts a host off from its storage may also keep it from
- * sending a notification. The text of that event counts the earlier events that were never
- * delivered. One thread uses this class, and a call may block for a minute.
+ * Calls {@code notify_command} for one event after the other. Events are retried until the command
+ * succeeds, because the fault that cuts a host off from its storage may also keep it from sending a
+ * notification. The next text counts the events that were given up. One thread delivers, and may
+ * block for minutes; any thread may call {@link #test} and {@link #problem}.
  */
 public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
   private static final long MAX_SECONDS = 60;
 
-  /**
-   * Events that are older than this, for example after a command that hung, are not delivered one
-   * by one.
-   */
+  /** The most subjects whose events wait for a retry. */
+  static final int MAX_UNSENT = 20;
+
+  /** Events that are older than this, as after a command that hung, wait behind newer events. */
   private static final Duration MAX_EVENT_AGE = Duration.ofMinutes(10);
 
-  /** For how long the newest event is retried. */
+  /** For how long an event is retried. */
   private static final Duration RETRY_PERIOD = Duration.ofHours(6);
 
   private static final Duration FIRST_PAUSE = Duration.ofSeconds(10);
@@ -45,14 +54,20 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
   private final Clock clock;
   private final Consumer<String> warning;
 
-  /** The newest event, until it has been delivered. */
-  private Optional<DaemonEvent> pending = Optional.empty();
+  /**
+   * The unsent events by {@link DaemonEvent#about}, in the order in which they are tried: of each
+   * subject the last error, and the last event after that error.
+   */
+  private final SequencedMap<String, List<DaemonEvent>> unsent = new LinkedHashMap<>();
+
+  /** The event that the queue repeats to ask for a retry. */
+  private Optional<DaemonEvent> newest = Optional.empty();
 
   /** The number of earlier events that were not delivered. */
   private int undelivered;
 
   private Duration pause = FIRST_PAUSE;
-  private boolean failing;
+  private volatile Optional<Problem> problem = Optional.empty();
 
   /**
    * Creates the notifier.
@@ -75,33 +90,103 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
    */
   @Override
   public void take(DaemonEvent event, int leftOut) {
-    boolean isNew = !pending.equals(Optional.of(event));
+    boolean isNew = !newest.equals(Optional.of(event));
+    undelivered += leftOut;
     if (isNew) {
-      undelivered += leftOut + (pending.isPresent() ? 1 : 0);
-      pending = Optional.of(event);
+      newest = Optional.of(event);
       pause = FIRST_PAUSE;
-      if (age(event).compareTo(MAX_EVENT_AGE) > 0) {
+      add(event);
+    }
+    giveUpSurplus();
+    if (isNew && age(event).compareTo(MAX_EVENT_AGE) > 0) {
+      return;
+    }
+    // A retry continues after a quick failure, because the command may refuse only some events.
+    long end = clock.bootNanos() + FIRST_PAUSE.toNanos();
+    for (String subject : List.copyOf(unsent.keySet())) {
+      if (!deliver(subject) && (isNew || clock.bootNanos() - end > 0)) {
         return;
       }
     }
-    String unit = "leasehold-notify-" + clock.wallTime().toEpochMilli();
-    try (ConfiguredCommand process = new ConfiguredCommand(unit, command, variables(event))) {
+  }
+
+  private void add(DaemonEvent event) {
+    List<DaemonEvent> earlier = unsent.getOrDefault(event.about(), List.of());
+    List<DaemonEvent> kept = new ArrayList<>(earlier);
+    kept.removeIf(it -> isError(event) || !isError(it));
+    undelivered += earlier.size() - kept.size();
+    kept.add(event);
+    unsent.putFirst(event.about(), kept);
+  }
+
+  private static boolean isError(DaemonEvent event) {
+    return event.level() == System.Logger.Level.ERROR;
+  }
+
+  /** Gives up what is too old or too much. The newest event always gets its attempt. */
+  private void giveUpSurplus() {
+    Comparator<List<DaemonEvent>> byImportance =
+        Comparator.comparing((List<DaemonEvent> it) -> newest.equals(Optional.of(it.getLast())))
+            .thenComparing(it -> isError(it.getFirst()))
+            .thenComparing(it -> it.getLast().at());
+    for (List<DaemonEvent> events : unsent.values().stream().sorted(byImportance).toList()) {
+      if (unsent.size() > MAX_UNSENT || age(events.getLast()).compareTo(RETRY_PERIOD) > 0) {
+        undelivered += events.size();
+        unsent.remove(events.getLast().about());
+      }
+    }
+  }
+
+  /** Sends the events of a subject. If that fails, they wait behind all others. */
+  private boolean deliver(String subject) {
+    List<DaemonEvent> events = Objects.requireNonNull(unsent.remove(subject));
+    while (!events.isEmpty()) {
+      if (send(events.getFirst(), text(events.getFirst())).isPresent()) {
+        unsent.putLast(subject, events);
+        return false;
+      }
+      events.removeFirst();
+      undelivered = 0;
+    }
+    return true;
+  }
+
+  /** Sends a test notification once, and returns why that has failed. */
+  public Optional<String> test() {
+    String text = "this is a test of notify_command, and no alarm";
+    return send(new DaemonEvent(clock.wallTime(), "test", "-", Map.of(), text), text);
+  }
+
+  /** Returns a problem if the last run of the command has failed. */
+  public Optional<Problem> problem() {
+    return problem;
+  }
+
+  /** Whether an event is sent. Sending the command's own failure could cause that failure again. */
+  public static boolean wants(DaemonEvent event) {
+    return event.notifies() && !event.topic().equals(ProblemKind.NOTIFY_FAILS.text());
+  }
+
+  /** Runs the command, and returns why it has failed. */
+  private synchronized Optional<String> send(DaemonEvent event, String text) {
+    String unit = "leasehold-notify-" + clock.bootNanos();
+    try (ConfiguredCommand process =
+        new ConfiguredCommand(unit, command, variables(event, text), Children.MAY_FINISH)) {
       ConfiguredCommand.Result result = process.run(MAX_SECONDS, () -> false);
       if (result.succeeded()) {
-        undelivered = 0;
-        pending = Optional.empty();
-        failing = false;
-      } else {
-        failed(result.failure());
+        problem = Optional.empty();
+        return Optional.empty();
       }
+      String cause = result.code().map(code -> "exit code " + code).orElse("it did not finish");
+      return failed(cause, result.failure());
     } catch (IOException e) {
-      failed(FailureMessages.describe(e));
+      return failed("it could not be started", FailureMessages.describe(e));
     }
   }
 
   @Override
   public Optional<Duration> again() {
-    if (pending.filter(event -> age(event).compareTo(RETRY_PERIOD) < 0).isEmpty()) {
+    if (unsent.isEmpty()) {
       return Optional.empty();
     }
     Duration now = pause;
@@ -114,7 +199,7 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
     return Duration.between(event.at(), clock.wallTime());
   }
 
-  private Map<String, String> variables(DaemonEvent event) {
+  private Map<String, String> variables(DaemonEvent event, String text) {
     return Map.of(
         "LEASEHOLD_EVENT",
         event.topic(),
@@ -125,7 +210,7 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
         "LEASEHOLD_HOST",
         Printable.line(host),
         "LEASEHOLD_TEXT",
-        text(event));
+        text);
   }
 
   private String text(DaemonEvent event) {
@@ -143,12 +228,16 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
     return text;
   }
 
-  /** Logs a failure, but only once until the command works again. */
-  private void failed(String why) {
-    if (!failing) {
-      failing = true;
-      warning.accept(
-          "notify_command failed, so nobody was told of an event: " + why + "; it is tried again");
+  /**
+   * Notes a failure, and logs it once until the command works again.
+   *
+   * @param details has the command's output, which may contain a secret, and stays out of reports
+   */
+  private Optional<String> failed(String cause, String details) {
+    if (problem.isEmpty()) {
+      warning.accept("notify_command failed, so nobody was told of an event: " + details);
     }
+    problem = Optional.of(ProblemKind.NOTIFY_FAILS.problem().because(cause));
+    return Optional.of(details);
   }
 }

@@ -92,7 +92,8 @@ public final class ProblemRegistry implements LeaseListener {
 
   /** The problems that are not over. */
   public List<Problem> problems() {
-    return Stream.concat(open.values().stream(), Stream.of(events.hosts().problems()))
+    List<Problem> delivery = events.notifier().flatMap(Notifier::problem).stream().toList();
+    return Stream.concat(open.values().stream(), Stream.of(events.hosts().problems(), delivery))
         .flatMap(List::stream)
         .toList();
   }

@@ -98,6 +98,7 @@ public final class SanlockService implements Service {
                 ReportServer.startForCommands(
                     listener.path(),
                     it,
+                    context.events().notifier(),
                     context.kept().sockets(),
                     context.tasks(),
                     context.log()::warn));

@@ -6,7 +6,6 @@ import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.Notifier;
-import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.daemon.files.EventFile;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.daemon.log.SlowQueue;
@@ -57,9 +56,7 @@ public record EventSetup(Settings settings, DaemonLog log) {
     if (command.isPresent()) {
       String host =
           settings.options().text(DaemonOption.OUR_HOST_NAME).orElseGet(HostName::current);
-      Notifier notifier = new Notifier(command.get(), host, clock, log::warn);
-      events.handTo(
-          new SlowQueue<>("leasehold-notify", MAX_EVENTS, DaemonEvent::notifies, notifier));
+      events.notifyBy(new Notifier(command.get(), host, clock, log::warn), MAX_EVENTS);
     }
     return events;
   }

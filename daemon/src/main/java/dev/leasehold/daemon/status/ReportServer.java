@@ -2,7 +2,9 @@
 package dev.leasehold.daemon.status;
 
 import dev.leasehold.console.FailureMessages;
+import dev.leasehold.daemon.events.Notifier;
 import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.linux.Account;
 import dev.leasehold.linux.RateLimiter;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.RebindingListener;
@@ -109,10 +111,11 @@ public final class ReportServer implements AutoCloseable {
   public static Optional<ReportServer> startForCommands(
       Path sanlockSocket,
       StatusProvider status,
+      Optional<Notifier> notifier,
       UnixSockets sockets,
       Tasks tasks,
       Consumer<String> warning) {
-    RequestHandler answerer = client -> answer(client, status).map(it -> () -> it);
+    RequestHandler answerer = client -> answer(client, status, notifier).map(it -> () -> it);
     return start(
         sanlockSocket,
         StatusSocket.beside(sanlockSocket),
@@ -123,16 +126,29 @@ public final class ReportServer implements AutoCloseable {
         warning);
   }
 
-  private static Optional<FullReport> answer(StreamConnection client, StatusProvider status)
+  private static Optional<?> answer(StreamConnection client, StatusProvider status, Optional<Notifier> notifier)
       throws IOException {
     byte[] bytes = new byte[MAX_REQUEST_BYTES];
     // A command sends its question with one write, so a client cannot hold its thread for long.
     int length = Math.max(0, client.read(bytes, 0, bytes.length, WRITE_LIMIT));
-    Optional<StatusSocket.Question> question =
-        StatusSocket.Question.parse(new String(bytes, 0, length, StandardCharsets.UTF_8));
+    String line = new String(bytes, 0, length, StandardCharsets.UTF_8);
+    if (line.equals(StatusSocket.TEST_NOTIFICATION)) {
+      return Optional.of(new StatusSocket.TestOutcome(test(notifier, client.peer().uid())));
+    }
+    Optional<StatusSocket.Question> question = StatusSocket.Question.parse(line);
     return question.isEmpty()
         ? Optional.empty()
         : status.answer(question.get(), () -> keepWaiting(client));
+  }
+
+  /** Sends a test notification for a user, and returns why that has failed. */
+  static Optional<String> test(Optional<Notifier> notifier, int uid) {
+    if (uid != Account.ROOT.uid()) {
+      return Optional.of("only root may send a test notification");
+    }
+    return notifier.isEmpty()
+        ? Optional.of("the daemon was started without a notify_command")
+        : notifier.get().test();
   }
 
   private static Optional<ReportServer> start(

@@ -4,7 +4,6 @@ package dev.leasehold.daemon.events;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.daemon.files.DaemonEvent;
-import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.linux.LinuxClock;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,84 +27,100 @@ class NotifierTest {
     return new Notifier(command, "kvm1", new LinuxClock(), warnings::add);
   }
 
-  private static DaemonEvent event(EventName name, String message, Duration ago) {
-    return new DaemonEvent(Instant.now().minus(ago), name, "LS", Map.of("host_id", 2L), message);
+  /** Returns a notifier that fails until {@link #repair}, and always for the text "refused". */
+  private Notifier broken() {
+    return notifier(
+        """
+        cd %s; test -e works && test "$LEASEHOLD_TEXT" != refused || { echo no route; exit 7; }
+        echo "$LEASEHOLD_TEXT" >>told
+        """
+            .formatted(dir));
   }
 
-  private static DaemonEvent event(EventName name, String message) {
-    return event(name, message, Duration.ZERO);
+  private void repair() throws Exception {
+    Files.createFile(dir.resolve("works"));
+  }
+
+  private List<String> told() throws Exception {
+    return Files.readAllLines(dir.resolve("told"));
+  }
+
+  private static DaemonEvent begin(String kind, String severity, String message, int minutesAgo) {
+    Map<String, Object> facts = Map.of(DaemonEvent.SEVERITY, severity, DaemonEvent.ABOUT, kind);
+    return new DaemonEvent(Instant.now().minusSeconds(60L * minutesAgo), kind, "LS", facts, message);
+  }
+
+  private static DaemonEvent end(String kind) {
+    Map<String, Object> facts = Map.of(DaemonEvent.PROBLEM, kind, DaemonEvent.ABOUT, kind);
+    return new DaemonEvent(Instant.now(), DaemonEvent.RESOLVED, "LS", facts, "over");
   }
 
   @Test
   void itIsToldWhatHappenedAndThatItIsOver() throws Exception {
-    Path told = dir.resolve("told");
-    Notifier notifier = notifier("printf '%s\\n' \"" + ALL + "\" >>" + told);
-    notifier.take(event(EventName.LEASE_LOST, "lost: \"$(id)\"\n`id`"), 0);
-    notifier.take(event(EventName.HOST_DEAD, "dead"), 0);
-    notifier.take(event(EventName.HOST_BACK, "back"), 0);
-    assertThat(Files.readAllLines(told))
+    Notifier notifier = notifier("printf '%s\\n' \"" + ALL + "\" >>" + dir.resolve("told"));
+    notifier.take(begin("lease_lost", "critical", "lost: \"$(id)\"\n`id`", 0), 0);
+    notifier.take(end("lease_lost"), 0);
+    assertThat(notifier.test()).isEmpty();
+    assertThat(told())
         .containsExactly(
-            "lease_lost|error|LS|kvm1|lost: \"$(id)\"\\n`id`",
-            "host_dead|warning|LS host 2|kvm1|dead",
-            "host_back|ok|LS host 2|kvm1|back");
+            "lease_lost|error|lease_lost|kvm1|lost: \"$(id)\"\\n`id`",
+            "lease_lost|ok|lease_lost|kvm1|over",
+            "test|warning|test|kvm1|this is a test of notify_command, and no alarm");
     assertThat(warnings).isEmpty();
   }
 
   @Test
-  void whatItDidNotTakeIsSaidOnceAndCounted() throws Exception {
-    Path works = dir.resolve("works");
-    Path told = dir.resolve("told");
-    Notifier notifier =
-        notifier(
-            "test -e %s || { echo no route; exit 7; }; printf '%%s\\n' \"$LEASEHOLD_TEXT\" >>%s"
-                .formatted(works, told));
-    notifier.take(event(EventName.LEASE_AT_RISK, "at risk"), 0);
-    notifier.take(event(EventName.LEASE_LOST, "lost"), 3);
-    assertThat(warnings)
+  void anUnsentErrorArrivesBeforeItsEndAndTheFailureIsAProblem() throws Exception {
+    Notifier notifier = broken();
+    notifier.take(begin("lease_lost", "warning", "at risk", 0), 0);
+    notifier.take(begin("lease_lost", "critical", "lost", 0), 3);
+    notifier.take(end("lease_lost"), 0);
+    assertThat(notifier.problem().orElseThrow().fields().values()).containsExactly("exit code 7");
+    repair();
+    notifier.take(begin("no_watchdog", "warning", "new", 0), 0);
+    assertThat(told())
         .containsExactly(
-            "notify_command failed, so nobody was told of an event: exit code 7, no route; it is"
-                + " tried again");
-    notifier.take(event(EventName.HOST_DEAD, "long ago", Duration.ofHours(1)), 0);
-    Files.createFile(works);
-    notifier.take(event(EventName.LOCKSPACE_JOINED_AGAIN, "joined again"), 0);
-    notifier.take(event(EventName.NO_WATCHDOG, "no watchdog"), 0);
-    assertThat(Files.readAllLines(told))
-        .containsExactly(
-            "joined again (events before this one that could not be told: 6; see \"leasehold"
-                + " events\")",
-            "no watchdog");
-    assertThat(warnings).hasSize(1);
+            "new (events before this one that could not be told: 4; see \"leasehold events\")",
+            "lost",
+            "over");
+    assertThat(notifier.problem()).isEmpty();
+    assertThat(warnings).containsExactly("notify_command failed, so nobody was told of an event: exit code 7, no route");
+    assertThat(Notifier.wants(end("notify_fails"))).isFalse();
+  }
+
+  @Test
+  void aFloodOfWarningsDisplacesNoError() throws Exception {
+    Notifier notifier = broken();
+    notifier.take(begin("lease_lost", "critical", "lost", 30), 0);
+    for (int i = 0; i < 100; i++) {
+      notifier.take(begin("kind" + i, "warning", "minor", 20), 0);
+    }
+    repair();
+    notifier.take(end("no_watchdog"), 0);
+    assertThat(told()).hasSize(Notifier.MAX_UNSENT).anyMatch(it -> it.startsWith("lost"));
   }
 
   /** A host that is cut off from its storage may be cut off from people as well. */
   @Test
-  void theLastOneIsToldAgainUntilItIsTaken() throws Exception {
-    Path works = dir.resolve("works");
-    Path told = dir.resolve("told");
-    Notifier notifier =
-        notifier("test -e " + works + " && printf '%s\\n' \"$LEASEHOLD_TEXT\" >>" + told);
-    notifier.take(event(EventName.LEASE_AT_RISK, "at risk"), 0);
-    DaemonEvent lost = event(EventName.LEASE_LOST, "lost", Duration.ofMinutes(30));
+  void anEventIsRetriedEvenBehindOneThatIsAlwaysRefused() throws Exception {
+    Notifier notifier = broken();
+    notifier.take(begin("no_watchdog", "warning", "refused", 0), 0);
+    DaemonEvent lost = begin("lease_lost", "critical", "lost", 5);
     notifier.take(lost, 0);
     for (int seconds : List.of(10, 20, 40, 80, 160, 320, 600, 600)) {
       assertThat(notifier.again()).contains(Duration.ofSeconds(seconds));
     }
+    repair();
     notifier.take(lost, 0);
-    assertThat(notifier.again()).isPresent();
-    Files.createFile(works);
     notifier.take(lost, 0);
-    assertThat(notifier.again()).isEmpty();
-    assertThat(Files.readString(told))
-        .matches(
-            "lost \\(this was at ([0-9-]{10} )?[0-9:]{8} and could not be told before\\)"
-                + " \\(events before this one that could not be told: 1; see .*\\)\n");
-    assertThat(warnings).hasSize(1);
+    assertThat(String.join("\n", told()))
+        .matches("lost \\(this was at ([0-9-]{10} )?[0-9:]{8} and could not be told before\\)");
   }
 
   @Test
   void whatIsOfYesterdayIsNotToldAnyMore() {
     Notifier notifier = notifier("exit 1");
-    notifier.take(event(EventName.LEASE_LOST, "lost", Duration.ofHours(7)), 0);
+    notifier.take(begin("lease_lost", "critical", "lost", 7 * 60), 0);
     assertThat(notifier.again()).isEmpty();
   }
 }

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.daemon.events.Notifier;
+import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
@@ -16,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -37,6 +40,14 @@ class ReportServerTest {
   }
 
   /** The report is much larger than the buffer of a socket. */
+  @Test
+  void onlyRootMayRunTheNotifyCommand() {
+    Optional<Notifier> notifier = Optional.of(new Notifier("echo secret; exit 3", "kvm1", new LinuxClock(), _ -> {}));
+    assertThat(ReportServer.test(notifier, 107).orElseThrow()).startsWith("only root");
+    assertThat(ReportServer.test(notifier, 0)).contains("exit code 3, secret");
+    assertThat(ReportServer.test(Optional.empty(), 0).orElseThrow()).contains("without a notify_command");
+  }
+
   @Test
   void aClientThatDoesNotReadKeepsNobodyFromTheWholeReport() throws IOException {
     Report.Builder builder = new Report.Builder("kvm1");

@@ -32,8 +32,8 @@ public final class StatusSocket {
   /** The line with which root asks for a test notification, instead of a {@link Question}. */
   public static final String TEST_NOTIFICATION = "test-notify\n";
 
-  /** This exceeds the time that the daemon gives to {@code notify_command}. */
-  private static final Duration TEST_LIMIT = Duration.ofMinutes(2);
+  /** This exceeds the time for two runs of {@code notify_command}. */
+  private static final Duration TEST_LIMIT = Duration.ofMinutes(3);
 
   private StatusSocket() {}
 
