@@ -45,8 +45,9 @@ import picocli.CommandLine.Parameters;
         guest, host or path, and is needed if several problems have that KIND.
         Run this as root, on a host that has the cluster key.
 
-        A muted problem is still shown, but sends no notification, and counts for no
-        exit code or alert. The mute ends when the problem ends or gets worse.
+        A muted problem is still shown, but sends no notification, raises no alert,
+        and does not count for the exit code of "leasehold status". The mute ends
+        when the problem ends or gets worse.
         A problem that can mean a second writer on a disk cannot be muted.
         """,
     footer =

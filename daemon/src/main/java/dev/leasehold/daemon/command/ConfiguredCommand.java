@@ -59,8 +59,8 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
      */
     KILLED,
     /**
-     * They get the command's time limit once more, or any time without systemd, and the daemon's
-     * exit stops nothing. A mailer delivers in the background after {@code mail} has exited.
+     * They get the command's time limit once more, or any time without systemd, even if the daemon
+     * exits. A mailer delivers in the background after {@code mail} has exited.
      */
     MAY_FINISH
   }

@@ -10,7 +10,7 @@ exit_code() { sed -n 's/^leasehold-code \([0-9]*\)$/\1/p' "$said" | tail -n 1; }
 # Without systemd, the command's children are in the process group that "timeout" has made.
 reap() { wait "$child"; [ -z "$group" ] || kill -s KILL -- "-$group"; child='' group=''; }
 end() {
-  if [ "$children" = KILLED ]; then
+  if [ "$children" = KILLED ] || [ -n "$group" ]; then
     systemctl stop "$unit" 2>/dev/null
     [ -z "$child" ] || { kill "$child"; reap; }
   fi
@@ -42,6 +42,7 @@ else
   # systemd-run waits for the children too, and they must not hold up the next command.
   while kill -0 "$child" && [ -z "$(exit_code)" ]; do sleep 0.2; done
   [ -n "$(exit_code)" ] || reap
+  group=''
 fi
 code=$(exit_code)
 echo "$code"
