@@ -29,6 +29,13 @@ groups:
           summary: 'the daemon of {{ $labels.instance }} does not answer, or the host is down'
           description: 'If guests run there, nobody renews their leases: "leasehold status" there says until when the daemon must be started.'
           runbook: docs/reference/runbook.md
+      # A dead host with HA is the problem host_offline. For a host without HA, this alert lasts until it has joined again or is fenced.
+      - alert: LeaseholdHostDead
+        expr: max by (lockspace, host) (leasehold_host_missing{state="dead"}) > 0 unless on (host) leasehold_host_offline
+        labels: {severity: critical}
+        annotations:
+          summary: 'host {{ $labels.host }} is dead, and its disks are free; run leasehold status to see which of its guests are down, and what to do'
+          runbook: docs/reference/runbook.md, host_dead
       # The remaining rules are about single events and trends, which are not in the list of problems.
       - alert: LeaseholdLeaseTakenOver
         expr: increase(leasehold_events_total{event="lease_taken_over"}[10m]) > 0

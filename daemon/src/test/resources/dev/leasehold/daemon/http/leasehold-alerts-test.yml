@@ -64,6 +64,25 @@ tests:
               summary: kvm1 meets leases of a newer version
               runbook: docs/reference/runbook.md, unknown_lease_format
 
+  - name: a host without HA is dead until it comes back, beside a dead host with HA
+    interval: 1m
+    input_series:
+      - series: leasehold_host_missing{instance="kvm1", lockspace="LS", host="kvm3", state="dead"}
+        values: '1x9 stale'
+      - series: leasehold_host_missing{instance="kvm1", lockspace="LS", host="kvm4", state="dead"}
+        values: '1x20'
+      - series: leasehold_host_offline{instance="kvm1", host="kvm4"}
+        values: '1x20'
+    alert_rule_test:
+      - alertname: LeaseholdHostDead
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {severity: critical, lockspace: LS, host: kvm3}
+            exp_annotations:
+              summary: host kvm3 is dead, and its disks are free; run leasehold status to see which of its guests are down, and what to do
+              runbook: docs/reference/runbook.md, host_dead
+      - {alertname: LeaseholdHostDead, eval_time: 11m, exp_alerts: []}
+
   - name: a daemon that is down, beside others of its job and one of another
     interval: 1m
     input_series:
