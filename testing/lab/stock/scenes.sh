@@ -509,7 +509,7 @@ scene_image_owner() { # An image is given to root, as by a libvirt that cleans u
   note "the alarm came after $((SECONDS - from)) s"
   await_output kvm2 'leasehold status' 'chown -h libvirt-qemu /mnt/share/images/db2.qcow2' 30
   on nas chown libvirt-qemu: $image
-  within 60 'the end of the alarm' on kvm2 'grep image_accessible /var/lib/leasehold/daemon/events'
+  within 60 'the end of the alarm' on kvm2 'grep problem=image_denied /var/lib/leasehold/daemon/events'
   on kvm2 virsh destroy db2
   on nas "systemd-run --unit locker qemu-io -c 'sleep 900000' $image"
   await_output kvm2 'leasehold why db2' 'file lock' 60

@@ -68,7 +68,7 @@ class LibvirtServiceRuns {
         virsh start hung; virsh qemu-monitor-command hung --hmp 'o /b 0x443 14'
         """);
 
-    assertThat(awaitEvent(kvm1, "guest_halted", "hung")).contains("cause=\"watchdog\"");
+    assertThat(awaitEvent(kvm1, "guest_halted", "hung")).contains("halt=\"watchdog\"");
     kvm1.until("leasehold status --no-wait --json | grep '\"guest_halted\"'");
   }
 

@@ -53,6 +53,9 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     VALUE,
     /** How a guest has ended, if not with its host: {@code crashed}, for example. */
     END,
+
+    /** What has halted a guest: {@code no_space}, for example. */
+    HALT,
     /** The time at which the problem began, in ISO 8601. */
     SINCE,
     /** The time at which guests are stopped at the latest, or fail over, in ISO 8601. */

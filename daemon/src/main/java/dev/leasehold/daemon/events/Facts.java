@@ -42,6 +42,7 @@ public final class Facts {
           Field.SERVICE,
           Field.SETTINGS,
           Field.PID,
+          Field.HALT,
           Field.SINCE);
 
   private Facts() {}

@@ -260,6 +260,11 @@ public final class HostAlarms {
         && HostNames.displayName(host.ownerName()).equals(name);
   }
 
+  private static boolean isRenewing(HostView host) {
+    return host.state() == HostState.LIVE
+        && !Heartbeat.isFoundUnresponsive(host, Timing.DEFAULT.ioTimeout());
+  }
+
   private static boolean isFenced(HostView host) {
     return HostNames.fencer(host.ownerName()).isPresent();
   }
@@ -273,7 +278,7 @@ public final class HostAlarms {
     String name = problem.get(Field.HOST);
     String hostId = problem.get(Field.HOST_ID);
     boolean isSilence = problem.kind() == ProblemKind.HOST_SILENT;
-    if (hosts.stream().anyMatch(it -> hasJustRenewed(it) && isDaemonOf(name, it))) {
+    if (hosts.stream().anyMatch(it -> isRenewing(it) && isDaemonOf(name, it))) {
       return false;
     }
     return hosts.isEmpty()
@@ -284,7 +289,7 @@ public final class HostAlarms {
                 it ->
                     switch (it.state()) {
                       case UNKNOWN, FAIL -> true;
-                      case LIVE -> !hasJustRenewed(it);
+                      case LIVE -> !isRenewing(it);
                       case DEAD -> isSilence;
                       case FREE -> false;
                     });

@@ -149,6 +149,7 @@ public final class GuestWatchService implements Service, LeaseListener {
     return ProblemKind.GUEST_HALTED
         .problem()
         .with(Field.GUEST, guest.name())
+        .with(Field.HALT, cause.text())
         .because(cause.message(guest.name(), failsOver.test(guest.uuid(), guest.name())));
   }
 

@@ -325,7 +325,6 @@ public final class FencingService implements Service, LeaseListener {
     }
 
     private void failed(HostView seen, String message) {
-      context.log().warn(message);
       context.events().hosts().fenceFailed(LOCKSPACE, seen, message);
     }
 

@@ -6,6 +6,7 @@ import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.StoredTime;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.console.Printable;
+import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.engine.EngineSnapshot;
@@ -183,9 +184,11 @@ final class Metrics implements LeaseListener {
   }
 
   private void events(CounterWithCallback.Callback counter) {
-    Stream.concat(
+    Stream.of(
             Stream.of(EventName.values()).map(EventName::text),
-            Stream.of(ProblemKind.values()).map(ProblemKind::text))
+            Stream.of(ProblemKind.values()).map(ProblemKind::text),
+            Stream.of(DaemonEvent.RESOLVED))
+        .flatMap(names -> names)
         .forEach(name -> counter.call((double) daemon.context().events().count(name), name));
   }
 

@@ -54,7 +54,7 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
   private boolean complete;
   private long whole;
   private long added;
-  private Optional<String> fault = Optional.empty();
+  private volatile Optional<String> fault = Optional.empty();
 
   /**
    * @param program the process of this daemon
@@ -152,7 +152,7 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
   }
 
   /** Why the journal cannot be written now. No lease is granted until it can. */
-  synchronized Optional<String> fault() {
+  Optional<String> fault() {
     return fault;
   }
 

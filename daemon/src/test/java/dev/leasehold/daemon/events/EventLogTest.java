@@ -3,6 +3,8 @@ package dev.leasehold.daemon.events;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.engine.HostState;
@@ -62,6 +64,8 @@ class EventLogTest {
   private final EventLog events =
       new EventLog(new LinuxClock(), (level, line) -> lines.add(level + " " + line));
 
+  private final ProblemRegistry registry = new ProblemRegistry(events);
+
   private static LeaseRequest lease() {
     return LeaseRequest.of(
             ResourceLocation.of(ResourceId.of("LS", "web1"), DiskLocation.of("/leases/web1")),
@@ -79,7 +83,7 @@ class EventLogTest {
   private static HostView host(HostState state) {
     // As daemons sign: people are told the rest.
     Name signed = Name.of("3f1c2b00-9a8d-4c5e-8f00-0123456789ab.kvm2");
-    return new HostView(2, 2, 7, signed, 99, 10, 1, 2, 1, 0, state, false, false, 60, Respite.NONE);
+    return new HostView(2, 2, 7, signed, 99, 10, 1, 2, state == HostState.LIVE ? 2 : 1, 0, state, false, false, 60, Respite.NONE);
   }
 
   private static LockspaceView joined(int hostId) {
@@ -107,10 +111,12 @@ class EventLogTest {
         false);
   }
 
-  /** The lines without their times of day. */
+  /** The lines without their times of day, and without the keys that every problem has. */
   private List<String> lines() {
     List<String> all =
-        lines.stream().map(line -> line.replaceAll("[0-9]{2}:[0-9]{2}:[0-9]{2}", "TIME")).toList();
+        lines.stream().map(line -> line.replaceAll("[0-9]{2}:[0-9]{2}:[0-9]{2}", "TIME"))
+            .map(line -> line.replaceAll(" (since|severity|about)=\"[^\"]*\"", ""))
+            .toList();
     lines.clear();
     return all;
   }
@@ -127,7 +133,7 @@ class EventLogTest {
     events.renewalFailed(LS, no, Duration.ofSeconds(41));
     assertThat(lines())
         .containsExactly(
-            "INFO event=renewal_failed lockspace=\"LS\" remaining_seconds=51 msg=\"a renewal"
+            "INFO event=renewal_failed lockspace=\"LS\" quiet=\"notice\" msg=\"a renewal"
                 + " failed, and is repeated; the leases of this host are good until TIME: no (EIO,"
                 + " -5)\"");
     events.atRisk(LS, Duration.ofSeconds(40));
@@ -135,49 +141,20 @@ class EventLogTest {
     events.atRisk(LS, Duration.ofSeconds(30));
     assertThat(lines())
         .containsExactly(
-            "WARNING event=lease_at_risk lockspace=\"LS\" remaining_seconds=40 msg=\"this host"
+            "ERROR event=lease_at_risk lockspace=\"LS\" msg=\"this host"
                 + " cannot renew its leases; they are lost at TIME unless it can by then\"");
-    events.renewed(LS, 7);
-    events.outOfRisk(LS);
-    assertThat(lines())
-        .containsExactly(
-            "WARNING event=lease_safe_again lockspace=\"LS\" msg=\"this host renews its leases"
-                + " again; none was lost\"");
-    events.renewalFailed(LS, no, Duration.ofSeconds(51));
-    events.renewed(LS, 8);
-    events.renewalFailed(LS, no, Duration.ofSeconds(51));
-    events.atRisk(LS, Duration.ofSeconds(40));
-    assertThat(lines()).hasSize(3);
-    assertThat(events.count(EventName.RENEWAL_FAILED)).isEqualTo(3);
-    assertThat(events.count(EventName.LEASE_AT_RISK)).isEqualTo(2);
-    assertThat(events.count(EventName.HOST_DEAD)).isZero();
+    assertThat(events.count("lease_at_risk")).isEqualTo(1);
+    assertThat(events.count("host_dead")).isZero();
   }
 
   @Test
-  void aLossEndsWhenTheHostHasJoinedAgain() {
-    String lost =
-        " msg=\"the leases of this host are lost, and guests that have them are stopped: ";
+  void aFailedJoinAfterALossIsOnlyLogged() {
     events.lost(LS, LossReason.EXPIRED, "no renewal for 80 s");
-    events.cannotJoin(LS, "the storage does not answer"); // somebody looks after it already
-    events.joined(joined(2));
-    events.lost(LS, LossReason.CORRUPT, "overwritten");
-    events.joined(joined(1));
-    events.lost(LS, LossReason.REMOVED, "as asked");
-    events.joined(joined(1));
-    String again =
-        "WARNING event=lockspace_joined_again lockspace=\"LS\" host_id=%1$d generation=4 msg=\"this"
-            + " host has joined /leases/ls again, as host id %1$d: guests can be started\"";
+    events.cannotJoin(LS, "the storage does not answer");
     assertThat(lines())
         .containsExactly(
-            "ERROR event=lease_lost lockspace=\"LS\"" + lost + "no renewal for 80 s\"",
-            "WARNING the storage does not answer; retrying",
-            again.formatted(2),
-            "ERROR event=host_id_conflict lockspace=\"LS\"" + lost + "overwritten\"",
-            again.formatted(1),
-            "INFO event=lockspace_left lockspace=\"LS\" msg=\"this host leaves lockspace LS: as"
-                + " asked\"",
-            "INFO event=lockspace_joined lockspace=\"LS\" host_id=1 generation=4 msg=\"this host"
-                + " has joined /leases/ls as host id 1\"");
+            "ERROR event=lease_lost lockspace=\"LS\" msg=\"the leases of this host are lost, and guests that have them are stopped: no renewal for 80 s\"",
+            "WARNING the storage does not answer; retrying");
   }
 
   @Test
@@ -193,10 +170,10 @@ class EventLogTest {
                         "ERROR event=join_failed lockspace=\"LS\" msg=\"no guest can be started"
                             + " here: host id 1 is in use by host kvm1\""),
             line -> assertThat(line).startsWith("WARNING the storage does not answer"),
-            line -> assertThat(line).startsWith("WARNING event=lockspace_joined_again"));
+            line -> assertThat(line).startsWith("INFO event=lockspace_joined "));
   }
 
-  /** The daemon is restarted while something is wrong: that is known, and its end is told. */
+  /** The daemon is restarted while something is wrong: that is not told again. */
   @Test
   void theNextDaemonResumesWhereItWas() {
     events.atRisk(LS, Duration.ofSeconds(40));
@@ -208,17 +185,14 @@ class EventLogTest {
     next.resumed(joined(1), Duration.ofSeconds(3));
     next.hostChanged(LS, host(HostState.FAIL));
     next.hostChanged(LS, host(HostState.DEAD));
-    next.watchdog(true, "it has one");
-    next.watchdog(true, "it has another one");
+    next.atRisk(LS, Duration.ofSeconds(30));
+    next.watchdog(false, "NO WATCHDOG");
     assertThat(lines())
         .extracting(line -> line.replaceAll(" (lockspace|host_id)=.*", ""))
         .containsExactly(
             "INFO event=lockspace_resumed",
-            "WARNING event=lease_safe_again",
-            "WARNING event=watchdog_found",
-            "INFO it has another one");
-    assertThat(next.last()).hasSize(6);
-    assertThat(next.count(EventName.LEASE_AT_RISK)).isZero();
+            "WARNING NO WATCHDOG");
+    assertThat(next.last()).hasSize(4);
   }
 
   private static final AcquireRequest REQUEST =
@@ -244,8 +218,7 @@ class EventLogTest {
       events.holderStopped(LS, holder(4242), "SIGTERM");
     }
     events.holderStopped(LS, holder(4242), "SIGKILL");
-    events.holderStuck(LS, 4242);
-    events.holderStuck(LS, 4243);
+    registry.holderStuck(LS, 4243);
     String guest = " lockspace=\"LS\" pid=4242 holder=\"guest web1\" msg=\"";
     String stuck = " does not end; only its end or a reset of this host frees its leases\"";
     assertThat(lines())
@@ -256,68 +229,58 @@ class EventLogTest {
             "WARNING event=holder_killed"
                 + guest
                 + "guest web1 is killed, because its leases are lost\"",
-            "ERROR event=holder_stuck" + guest + "process 4242 (guest web1)" + stuck,
             "ERROR event=holder_stuck lockspace=\"LS\" pid=4243 msg=\"process 4243" + stuck);
   }
 
   @Test
-  void anotherHostDiesAndComesBack() {
-    List<HostState> course =
-        List.of(HostState.LIVE, HostState.FAIL, HostState.LIVE, HostState.FAIL, HostState.DEAD);
-    course.forEach(state -> events.hostChanged(LS, host(state)));
-    events.hostChanged(LS, host(HostState.LIVE));
-    String host =
-        " lockspace=\"LS\" host_id=2 generation=7 host=\"kvm2\" msg=\"host kvm2 (host id 2) ";
-    String unresponsive =
-        "WARNING event=host_silent"
-            + host
-            + "is unresponsive: its heartbeat on the storage has stopped\"";
-    String back = "WARNING event=host_back" + host + "is back\"";
-    assertThat(lines())
+  void anotherHostIsListedUntilItIsBackOrDead() {
+    for (HostState next : List.of(HostState.LIVE, HostState.DEAD)) {
+      events.hostChanged(LS, host(HostState.FAIL));
+      events.hosts().fenceFailed(LS, host(HostState.FAIL), "exit code 1");
+      assertThat(registry.problems())
+          .extracting(Problem::kind)
+          .containsExactly(ProblemKind.HOST_SILENT, ProblemKind.FENCE_FAILED);
+      events.hostChanged(LS, host(next));
+      assertThat(registry.problems()).isEmpty();
+    }
+    assertThat(events.last().reversed())
+        .extracting(event -> event.name() + ": " + event.about())
         .containsExactly(
-            unresponsive,
-            back,
-            unresponsive,
-            "WARNING event=host_dead"
-                + host
-                + "is dead, and its disks are free; \\\"leasehold status\\\" says which of its"
-                + " guests are down, and what to do\"",
-            back);
+            "host_silent: host_silent kvm2 in LS",
+            "fence_failed: fence_failed kvm2 in LS",
+            "host_dead: host_silent kvm2 in LS");
+  }
+
+  /** Whether the problem of the first host may persist while the engine has these views. */
+  private boolean isStillMissing(HostView... hosts) {
+    Problem problem =
+        ProblemKind.HOST_SILENT
+            .problem()
+            .with(Problem.Field.HOST, HostNames.displayName(hosts[0].ownerName()))
+            .with(Problem.Field.HOST_ID, hosts[0].hostId());
+    return new HostAlarms(events, new LinuxClock(), _ -> List.of(hosts)).mayPersist(LS, problem);
+  }
+
+  private static HostView signed(int id, String name, HostState state) {
+    return new HostView(
+        id, id, 1, Name.ofOwner(name), 99, 10, 1, 2, 2, 0, state, false, false, 60, Respite.NONE);
   }
 
   @Test
-  void aHostThatReturnsUnderAnotherHostIdIsBackOnce() {
-    Name signed = Name.of("0123456789abcdef.kvm2");
-    HostView back =
-        new HostView(
-            3, 3, 1, signed, 99, 10, 1, 2, 2, 0, HostState.LIVE, false, false, 60, Respite.NONE);
-    events.hostChanged(LS, host(HostState.DEAD));
-    events.hostChanged(LS, back);
-    assertThat(lines())
-        .last()
-        .asString()
-        .startsWith("WARNING event=host_back")
-        .endsWith("host kvm2 is back, as host id 3\"");
-
-    EventLog next = new EventLog(new LinuxClock(), (level, line) -> lines.add(level + " " + line));
-    next.resume(events.last().reversed());
-    next.hostChanged(LS, back);
-    next.hostChanged(LS, host(HostState.DEAD));
-    assertThat(lines()).isEmpty();
+  void aHostIsMissingUntilItRenewsUnderSomeHostId() {
+    assertThat(isStillMissing(host(HostState.UNKNOWN))).isTrue();
+    assertThat(isStillMissing(host(HostState.DEAD))).isTrue();
+    assertThat(isStillMissing(host(HostState.LIVE))).isFalse();
+    HostView back = signed(3, "0123456789abcdef.kvm2", HostState.LIVE);
+    assertThat(isStillMissing(host(HostState.DEAD), back)).isFalse();
   }
 
   /** sanlock's daemon keeps ten characters of its host's name. */
   @Test
   void aHostWhoseNameBeginsAlikeIsNotTheDeadHostComingBack() {
-    for (HostState state : List.of(HostState.DEAD, HostState.LIVE)) {
-      int id = state == HostState.DEAD ? 1 : 2;
-      Name signed = Name.ofOwner("3f1c2b00-9a8d-4c5e-8f00-%012x.kvm-prod-a0%d".formatted(id, id));
-      events.hostChanged(
-          LS,
-          new HostView(
-              id, id, 1, signed, 99, 10, 1, 2, 2, 0, state, false, false, 60, Respite.NONE));
-    }
-    assertThat(lines()).singleElement().asString().startsWith("WARNING event=host_dead");
+    String name = "3f1c2b00-9a8d-4c5e-8f00-%1$012x.kvm-prod-a0%1$d";
+    HostView dead = signed(1, name.formatted(1), HostState.DEAD);
+    assertThat(isStillMissing(dead, signed(2, name.formatted(2), HostState.LIVE))).isTrue();
   }
 
   @Test
@@ -335,16 +298,18 @@ class EventLogTest {
   @Test
   void manyHostsAtOnceAreFewEvents() {
     events.lost(LS, LossReason.EXPIRED, "no renewal");
-    for (int id = 2; id < 2000; id++) {
-      Name name = Name.of("kvm" + id);
-      events.hostChanged(
-          LS,
-          new HostView(
-              id, id, 7, name, 99, 10, 1, 2, 1, 0, HostState.DEAD, false, false, 60, Respite.NONE));
+    for (HostState state : List.of(HostState.FAIL, HostState.DEAD)) {
+      for (int id = 2; id < 2000; id++) {
+        events.hostChanged(LS, signed(id, "kvm" + id, state));
+      }
     }
-    assertThat(lines()).hasSize(1 + EventLog.MAX_HOST_EVENTS).last().asString().contains("more");
-    assertThat(events.last()).last().extracting(DaemonEvent::name).isEqualTo(EventName.LEASE_LOST);
-    assertThat(events.count(EventName.HOST_DEAD)).isEqualTo(1998);
+    assertThat(lines())
+        .hasSize(1 + HostAlarms.MAX_LISTED + ProblemTracker.MAX_NOTIFIED)
+        .filteredOn(line -> line.startsWith("WARNING"))
+        .hasSize(2 * ProblemTracker.MAX_NOTIFIED)
+        .last()
+        .asString()
+        .contains("more");
   }
 
   /** Its host may be well, and has a daemon that says so. */
@@ -402,23 +367,15 @@ class EventLogTest {
   @Test
   void whatADeadGuestWroteMayStillLand() {
     LateWriter guest = new LateWriter(4242, "process 4242 (guest web1)", "nas:/images (nfs4)");
-    events.writesMayLand(LS, guest, Optional.of(Duration.ofSeconds(50)));
-    events.writesMayLand(LS, new LateWriter(4243, "process 4243", ""), Optional.empty());
-    String event = "ERROR event=writes_may_land lockspace=\"LS\" pid=424";
-    assertThat(lines.getFirst())
-        .startsWith(event + "2 storage=\"nas:/images (nfs4)\" msg=\"process 4242 (guest web1) was")
-        .containsPattern("reset at [0-9]{2}:[0-9]{2}:[0-9]{2} unless");
-    assertThat(lines.getLast())
-        .startsWith(event + "3 msg=\"process 4243 was stopped")
-        .contains("there is no watchdog", "Power it off");
-  }
-
-  @Test
-  void aKillIsNoNewsAfterThat() {
-    events.holderStopped(LS, holder(4242), "SIGKILL");
-    events.writesMayLand(LS, new LateWriter(4242, "process 4242", ""), Optional.empty());
-    events.holderStopped(LS, holder(4242), "SIGKILL");
-    assertThat(events.count(EventName.HOLDER_KILLED)).isEqualTo(1);
+    registry.writesMayLand(LS, guest, Optional.of(Duration.ofSeconds(50)));
+    registry.writesMayLand(Name.of("B"), new LateWriter(4243, "process 4243", ""), Optional.empty());
+    List<String> told = lines();
+    assertThat(told.getFirst())
+        .startsWith("ERROR event=late_writes lockspace=\"LS\" pid=4242 msg=\"process 4242 (guest")
+        .contains("nas:/images (nfs4)", "reset at TIME unless");
+    assertThat(told.getLast()).contains("there is no watchdog", "Power it off");
+    registry.gone(LS);
+    assertThat(registry.problems()).hasSize(1);
   }
 
   @Test
@@ -481,7 +438,7 @@ class EventLogTest {
     }
     assertThat(events.last()).hasSize(30);
     assertThat(events.last().getFirst().facts()).containsEntry("pid", 99);
-    assertThat(events.count(EventName.HOLDER_KILLED)).isEqualTo(100);
+    assertThat(events.count("holder_killed")).isEqualTo(100);
   }
 
   /** The runbook has a section for each, and a table with the level of each. */
@@ -495,8 +452,13 @@ class EventLogTest {
           .contains("\n## `" + name.text() + "`\n")
           .containsPattern("\n\\| `" + name.text() + "` \\| " + level + "[ ,]");
     }
+    List<String> names = new ArrayList<>(List.of(DaemonEvent.RESOLVED));
+    List.of(EventName.values()).forEach(name -> names.add(name.text()));
+    List.of(ProblemKind.values()).forEach(kind -> names.add(kind.text()));
+    assertThat(names).doesNotHaveDuplicates();
     assertThat(runbook.lines().filter(line -> line.startsWith("## `")))
-        .hasSize(EventName.values().length);
+        .map(line -> line.substring(4, line.length() - 1))
+        .isSubsetOf(names);
   }
 
   @Test

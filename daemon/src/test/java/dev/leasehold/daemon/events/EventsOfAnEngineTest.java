@@ -4,6 +4,8 @@ package dev.leasehold.daemon.events;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LeaseManager;
@@ -65,6 +67,7 @@ class EventsOfAnEngineTest {
   @TempDir Path dir;
   private final List<String> faults = new CopyOnWriteArrayList<>();
   private final List<String> lines = new CopyOnWriteArrayList<>();
+  private final List<EventLog> logs = new CopyOnWriteArrayList<>();
   private final List<LeaseManager> managers = new CopyOnWriteArrayList<>();
 
   @AfterEach
@@ -79,8 +82,10 @@ class EventsOfAnEngineTest {
         ports.engine(
             EngineConfig.of(Name.of(host)).withIoTimeout(IO_TIMEOUT).withWatchdog(FIRE_TIMEOUT, 1),
             new NoWatchdog());
-    manager.addListener(
-        new EventLog(ports.clock(), (level, line) -> lines.add(level + " " + line)));
+    EventLog events = new EventLog(ports.clock(), (level, line) -> lines.add(level + " " + line));
+    events.follow(manager);
+    manager.addListener(new ProblemRegistry(events));
+    logs.add(events);
     managers.add(manager);
     return manager;
   }
@@ -103,6 +108,10 @@ class EventsOfAnEngineTest {
 
   private void await(String start) throws Exception {
     await(start, () -> {});
+  }
+
+  private boolean mayPersist(ProblemKind kind, String host) {
+    return logs.getLast().mayPersist(Facts.in(LS, kind.problem()).with(Problem.Field.HOST, host));
   }
 
   private interface Step {
@@ -144,9 +153,11 @@ class EventsOfAnEngineTest {
     join(second, after, 1);
     try (LeaseSession session = second.session(HolderLabel.guest("web1", Optional.empty()))) {
       session.acquire(web1(after));
-      String host = "lockspace=\"LS\" host_id=2 generation=1 host=\"kvm2\" msg=";
-      await("WARNING event=host_silent " + host);
+      String host = "lockspace=\"LS\" host_id=2 generation=1 host=\"kvm2\" ";
+      await("WARNING event=host_silent lockspace=\"LS\" host=\"kvm2\" host_id=2 ");
       await("WARNING event=host_dead " + host);
+      assertThat(mayPersist(ProblemKind.HOST_SILENT, "kvm2")).isTrue();
+      assertThat(mayPersist(ProblemKind.HOST_DRAINED, "kvm1")).isFalse();
       await(
           "INFO event=lease_taken_over lockspace=\"LS\" lease=\"web1\" file=\""
               + after.resolve("web1")
@@ -189,9 +200,10 @@ class EventsOfAnEngineTest {
       try (RandomAccessFile area = new RandomAccessFile(dir.resolve("ls").toFile(), "rw")) {
         area.setLength(0);
       }
-      await("INFO event=renewal_failed lockspace=\"LS\" remaining_seconds=");
-      await("WARNING event=lease_at_risk lockspace=\"LS\" remaining_seconds=");
-      await("ERROR event=lease_lost lockspace=\"LS\" msg=");
+      await("INFO event=renewal_failed lockspace=\"LS\" store=");
+      await("ERROR event=lease_at_risk lockspace=\"LS\" store=");
+      await("ERROR event=lease_lost lockspace=\"LS\" ");
+      assertThat(mayPersist(ProblemKind.LEASE_AT_RISK, "")).isTrue();
       await("WARNING event=holder_killed lockspace=\"LS\" pid=" + pid + " msg=");
       assertThat(guest.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
     } finally {
@@ -209,7 +221,7 @@ class EventsOfAnEngineTest {
     byte[] fresh = Files.readAllBytes(area);
     join(manager, dir, 1);
     String told =
-        "ERROR event=host_id_conflict lockspace=\"LS\" msg=\"the leases of this host are lost";
+        "ERROR event=host_id_conflict lockspace=\"LS\" ";
     await(
         told,
         () -> {

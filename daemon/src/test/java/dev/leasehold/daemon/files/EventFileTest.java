@@ -71,6 +71,37 @@ class EventFileTest {
   }
 
   @Test
+  void theBeginningOfAnOpenProblemOutlivesTheOlderHalf() throws Exception {
+    Path path = dir.resolve("events");
+    EventFile book = book(path);
+    for (String kind : List.of("no_watchdog", "lease_lost")) {
+      book.keep(new DaemonEvent(AT, kind, "LS", Map.of("severity", "warning", "about", kind), ""), 0);
+    }
+    book.keep(new DaemonEvent(AT, "resolved", "LS", Map.of("about", "lease_lost"), ""), 0);
+    for (int i = 0; i < 30; i++) {
+      String message = "x".repeat(EventFile.MAX_CHARS / 10);
+      book.keep(new DaemonEvent(AT, EventName.GUEST_MOVED, "LS", Map.of(), message), 0);
+    }
+    assertThat(EventFile.read(path))
+        .extracting(DaemonEvent::name)
+        .startsWith("no_watchdog", "guest_moved");
+  }
+
+  @Test
+  void theEventsOfVersion040AreKept() throws Exception {
+    Path path = dir.resolve("events");
+    String old =
+        """
+        2026-12-20T01:50:10Z event=lease_at_risk lockspace="LS" remaining_seconds=40 msg="at risk"
+        2026-12-20T01:50:20Z event=lease_safe_again lockspace="LS" msg="none was lost"
+        """;
+    Files.writeString(path, old);
+    book(path).keep(event(1), 0);
+    assertThat(Files.readString(path)).startsWith(old);
+    assertThat(DaemonEvent.unresolved(EventFile.read(path))).isEmpty();
+  }
+
+  @Test
   void whatMakesNoSenseIsSkipped() throws Exception {
     Path path = dir.resolve("events");
     book(path).keep(event(1), 0);
@@ -80,7 +111,7 @@ class EventFileTest {
     Files.write(path, noise, StandardOpenOption.APPEND);
     Files.writeString(
         path,
-        good.replace("holder_killed", "of_a_later_version")
+        good.replace("holder_killed", "no-name")
             + good.replace("pid=1", "pid=x")
             + good.replace(" msg=", " words=")
             + good.replace("2026-", "")

@@ -8,8 +8,6 @@ import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.ProblemRegistry;
-import dev.leasehold.daemon.files.DaemonEvent;
-import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.LeaseSnapshot;
@@ -80,8 +78,7 @@ class UnprotectedGuestsTest {
             libvirt,
             () -> new ResourceSnapshot(List.of(), List.of(leases)),
             LOCAL,
-            problems,
-            events);
+            problems);
     guests.poll();
     assertThat(problems.problems()).isEmpty(); // it may just be starting
     guests.poll();
@@ -97,10 +94,7 @@ class UnprotectedGuestsTest {
     guest("paused", "paused", pid, DISK);
     guest("reader", "running", pid, DISK.replace("</disk>", "<readonly/></disk>"));
     assertThat(poll()).startsWith("NOT PROTECTED: guest old runs here without leases");
-    assertThat(events.last())
-        .extracting(DaemonEvent::name)
-        .containsExactly(EventName.GUEST_UNPROTECTED);
-  }
+    }
 
   /** For the other disk libvirt has asked, and not for what the guest was started with. */
   @Test
@@ -197,7 +191,7 @@ class UnprotectedGuestsTest {
   void aGuestThatEndsWithoutAChangeOfTheDirectoryIsNoLongerNamed() throws Exception {
     UnprotectedGuests guests =
         new UnprotectedGuests(
-            libvirt, () -> new ResourceSnapshot(List.of(), List.of()), LOCAL, problems, events);
+            libvirt, () -> new ResourceSnapshot(List.of(), List.of()), LOCAL, problems);
     Process qemu = new ProcessBuilder("cat").start();
     try {
       guest("old", "running", qemu.pid(), DISK);

@@ -32,7 +32,7 @@ class SlowQueueTest {
         new SlowQueue<>(
             "test",
             CAPACITY,
-            event -> event.name().wakes(),
+            DaemonEvent::notifies,
             (event, leftOut) -> {
               begun.countDown();
               try {

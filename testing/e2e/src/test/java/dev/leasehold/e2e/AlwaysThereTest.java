@@ -51,11 +51,9 @@ class AlwaysThereTest {
         daemon = host.daemon();
       }
       daemon.awaitErr("event=lockspace_joined");
-      // No daemon lives long enough to renew. On a busy machine the three restarts take more than 8
-      // io timeouts, so the lease expires, and the host rightly joins "again".
       assertThat(daemon.err())
           .doesNotContain("event=join_failed")
-          .containsPattern("event=lockspace_joined(_again)? \\S+ host_id=1 ");
+          .containsPattern("event=lockspace_joined \\S+ host_id=1 ");
       Cli hosts = box.query("status", "--all", "--no-wait", "--lease-dir", "" + box.leases());
       assertThat(hosts.out()).containsPattern("(?m)^1 ").doesNotContainPattern("(?m)^2 ");
     }

@@ -60,13 +60,13 @@ class EventsTest {
       try (FileChannel file = FileChannel.open(box.lockspace(), StandardOpenOption.WRITE)) {
         file.write(ByteBuffer.wrap(lockspace));
       }
-      follower.awaitOut("lockspace_joined_again");
+      follower.awaitOut("guests of this host can get leases");
       Waiting.until(
-          "the last event to be told", Cli.TIMEOUT, () -> Files.readString(told).contains("ok "));
+          "the last event to be told", Cli.TIMEOUT, () -> Files.readString(told).contains("ok lease_lost"));
       List<String> notified = Files.readAllLines(told);
       assertThat(notified.getFirst())
           .matches(
-              "warning lease_at_risk: this host cannot renew its leases in "
+              "error lease_at_risk: this host cannot renew its leases in "
                   + box.leases()
                   + "; guest web1 is stopped at "
                   + CLOCK
@@ -75,10 +75,12 @@ class EventsTest {
       assertThat(notified.get(2))
           .isEqualTo(
               "warning holder_killed: guest web1 is told to end, because its leases are lost");
-      assertThat(notified.getLast()).startsWith("ok lockspace_joined_again: this host has joined ");
+      assertThat(notified)
+          .map(line -> line.replaceFirst(":.*", ""))
+          .endsWith("ok lease_at_risk", "ok lease_lost");
       assertThat(notified).doesNotHaveDuplicates();
 
-      daemon.awaitErr("event=lockspace_joined_again"); // its log is written by another thread
+      daemon.awaitErr("event=resolved problem=lease_lost"); // its log is written by another thread
       daemon.signal("KILL");
       daemon.code();
       String out = box.start("events", "--local").expect(0).out();
@@ -89,10 +91,10 @@ class EventsTest {
       assertThat(names(out))
           .startsWith(
               "lockspace_joined", "renewal_failed", "lease_at_risk", "lease_lost", "holder_killed")
-          .endsWith("lockspace_joined_again")
-          .hasSize(2 + notified.size());
+          .endsWith("lockspace_joined", "resolved", "resolved", "resolved")
+          .hasSize(4 + notified.size());
       assertThat(daemon.err().lines().filter(line -> line.contains("event=")))
-          .hasSize(2 + notified.size());
+          .hasSize(4 + notified.size());
 
       // The next daemon adds to them.
       host.daemon().awaitErr("event=");

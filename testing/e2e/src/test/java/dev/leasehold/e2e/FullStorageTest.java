@@ -32,7 +32,7 @@ class FullStorageTest {
               machine,
               "watchdog = \"none\"",
               "outage_tolerance = 600",
-              "notify_command = 'echo $LEASEHOLD_EVENT >>" + told + "'");
+              "notify_command = 'echo $LEASEHOLD_LEVEL $LEASEHOLD_EVENT >>" + told + "'");
       StatusOutputs all = StatusOutputs.of(machine, host);
       Process guest = host.process();
       assertThat(host.start("web1", guest, box.disk("a.img"))).isEmpty();
@@ -54,7 +54,7 @@ class FullStorageTest {
       assertThat(until.find()).as(json).isTrue();
       assertThat(Instant.parse(until.group(1)))
           .isBetween(filled.plusSeconds(590), filled.plusSeconds(630));
-      all.ask("events", "storage_outage");
+      all.awaitPage(() -> secondsUnrenewed(all.served("status.json")) > 4 * Sandbox.IO_TIMEOUT);
       for (String command : List.of("status", "events", "check")) {
         assertThat(all.ask(command, full).out()).doesNotContain("has not answered", "AT RISK");
       }
@@ -64,10 +64,11 @@ class FullStorageTest {
       Waiting.until(
           "the end to be notified",
           Cli.TIMEOUT,
-          () -> Files.readString(told).contains("storage_has_space"));
+          () -> Files.readAllLines(told).containsAll(List.of("ok storage_full", "ok storage_nearly_full")));
       assertThat(Files.readAllLines(told))
-          .filteredOn(event -> event.matches(".*_(full|space)"))
-          .containsExactly("storage_nearly_full", "storage_full", "storage_has_space");
+          .filteredOn(event -> event.endsWith("_full"))
+          .startsWith("warning storage_nearly_full", "error storage_full")
+          .hasSize(4);
       assertThat(all.ask("status", "protected").out()).doesNotContain(full, "out of space");
       assertThat(guest.isAlive()).isTrue();
     }
@@ -88,6 +89,11 @@ class FullStorageTest {
         """
             .formatted(box.newFile("faultfs"), box.newFile("backing"), box.leases(), pid);
     return box.mounting(script);
+  }
+
+  private static long secondsUnrenewed(String json) {
+    Matcher age = Pattern.compile("\"renewed_seconds_ago\": ?([0-9]+)").matcher(json);
+    return age.find() ? Long.parseLong(age.group(1)) : 0;
   }
 
   private static void command(Path faults, String command) throws IOException {

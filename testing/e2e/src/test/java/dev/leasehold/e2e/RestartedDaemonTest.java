@@ -146,12 +146,13 @@ class RestartedDaemonTest {
       try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
         String address = "127.0.0.1:" + taken.getLocalPort();
         Files.writeString(file, right + "metrics_listen = \"" + address + "\"\n");
-        daemon.awaitErr("the configuration is valid again: restart the daemon");
+        assertThat(box.pollUntil(out -> out.contains("is valid again"), status))
+            .contains("the configuration is valid again: restart the daemon");
         daemon = killedAndStarted(host, daemon);
         assertThat(box.pollUntil(out -> out.contains("runs without http"), status))
             .contains(address);
       }
-      daemon.awaitErr("event=configuration_used");
+      daemon.awaitErr("event=resolved problem=service_unavailable");
 
       Files.writeString(file, wrong);
       guest.destroyForcibly().waitFor();

@@ -52,7 +52,7 @@ class StatusOutputsTest {
                   .formatted(disk));
       StatusOutputs all = StatusOutputs.of(box, host);
       String message = "guest old runs here without leases";
-      assertThat(all.assertAllShow(message, 2, false, "why old", "check", "events"))
+      assertThat(all.assertAllShow(message, 2, false, "why old", "check"))
           .startsWith("NOT PROTECTED: " + message);
       all.ask("why --in-use " + disk, message).expect(75);
     }
@@ -226,7 +226,7 @@ class StatusOutputsTest {
           .filteredOn(line -> line.matches("kvm1 +[a-z]+ .*"))
           .singleElement()
           .satisfies(row -> assertThat(row).doesNotContain("dead"));
-      all.ask("events", "host kvm1 is back, as host id 3");
+      all.ask("events", "host kvm1 is no longer missing");
       // The host that has returned has one row on its own page, too, and the same verdict.
       assertThat(returned.assertAllShow(back, 2, true)).startsWith("GUESTS DOWN: ");
       assertThat(hosts(returned.status()).filter(host -> host.get("name").equals("kvm1")))

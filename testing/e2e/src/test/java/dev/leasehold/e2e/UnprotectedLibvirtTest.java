@@ -24,7 +24,7 @@ class UnprotectedLibvirtTest {
       Path qemuConf = Files.createDirectories(box.libvirt()).resolve("qemu.conf");
       Files.writeString(qemuConf, LOCKD);
       Path told = Files.createFile(box.directory().resolve("told"));
-      String notify = "notify_command = 'echo $LEASEHOLD_EVENT >>" + told + "'";
+      String notify = "notify_command = 'echo $LEASEHOLD_LEVEL $LEASEHOLD_EVENT >>" + told + "'";
       GuestHost host = GuestHost.of(box, NO_WATCHDOG, "host_name = \"kvm1\"", notify);
       StatusOutputs here = StatusOutputs.of(box, host);
       assertThat(host.start("web1", host.process(), box.disk("a.img"))).isEmpty();
@@ -36,13 +36,13 @@ class UnprotectedLibvirtTest {
 
       here.assertAllShow("NOT PROTECTED: libvirt is not configured to ask for leases", 2, false);
       here.ask("status --json", "\"libvirt_unprotected\"");
-      awaitLine(told, "libvirt_unprotected");
+      awaitLine(told, "error libvirt_unprotected");
       there.assertAllShow(
           "NOT PROTECTED: libvirt on host kvm1 starts guests without", 2, false, "check");
 
       Files.writeString(qemuConf, LOCKD);
 
-      awaitLine(told, "libvirt_protected");
+      awaitLine(told, "ok libvirt_unprotected");
       there.awaitPage(() -> there.verdict().startsWith("protected"));
     }
   }

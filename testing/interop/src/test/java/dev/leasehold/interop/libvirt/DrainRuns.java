@@ -109,7 +109,7 @@ class DrainRuns {
           assertThat(drain(lab, "b", "--dry-run").failed().output())
               .contains("guest web would stay: no other host is available");
           drain(lab, "a", "--end").succeeded();
-          lab.awaitEvent("a", "drain_ended");
+          lab.awaitEnd("a", "host_drained");
           await("laba takes guests", () -> drain(lab, "b", "--dry-run", "--cold").code() == 0);
           await("the drain has ended", () -> !status(lab, "b").contains("is drained"));
           assertThat(running(lab, "a")).isEmpty();

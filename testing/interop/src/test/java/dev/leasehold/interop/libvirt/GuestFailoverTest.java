@@ -356,7 +356,7 @@ class GuestFailoverTest {
     lab.awaitLog("a", "guest stopped was restarted");
     lab.awaitLog("a", "guest paused was restarted");
     lab.fault("ok", LibvirtLab.LEASES, "b");
-    lab.awaitLog("b", "event=lockspace_joined_again");
+    lab.awaitEnd("b", "lease_lost");
     assertThat(running(lab, "a")).containsExactly("paused", "stopped");
 
     // Now one host alone, for good.

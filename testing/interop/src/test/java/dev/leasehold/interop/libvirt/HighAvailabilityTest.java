@@ -175,10 +175,10 @@ class HighAvailabilityTest {
       lab.await(
           host,
           "the end of the outage",
-          () -> lab.log(host).matches("(?s).*event=storage_outage .*event=lease_safe_again .*"));
+          () -> lab.log(host).matches("(?s).*event=storage_outage .*event=resolved problem=storage_outage .*"));
       assertThat(events(host))
           .extracting(event -> event.path("event").asText())
-          .containsSubsequence("storage_outage", "lease_safe_again")
+          .containsSubsequence("storage_outage", "resolved")
           .doesNotContain("lease_lost", "host_dead");
     }
     assertThat(qemuOn("b")).as("the guest's process").isEqualTo(qemu);

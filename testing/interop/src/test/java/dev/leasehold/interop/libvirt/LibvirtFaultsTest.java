@@ -117,7 +117,7 @@ class LibvirtFaultsTest {
       failWrites("ok");
     }
 
-    cluster.awaitEvent("a", "guest_resumed", "full");
+    cluster.awaitEnd("a", "guest_halted", "full");
     cluster.await("a", "the write of guest full", () -> hasWritten("full"));
     cluster.awaitState("full", "running");
     cluster.awaitReport(
@@ -196,15 +196,12 @@ class LibvirtFaultsTest {
   void aHostWhoseLibvirtHasLostItsLockManagerIsNotProtected() {
     cluster.startOnA("leased"); // This guest keeps its leases, but the next guest would get none.
     assertThat(unsafeFindingsOfB()).isEmpty();
-    long timesFit = lab.timesOfEvent("a", "host_fit");
-    long timesUnfit = lab.timesOfEvent("a", "host_unfit");
     try {
       editQemuConfOfA("s/^lock_manager/#lock_manager/");
 
       LibvirtLab.Result status = lab.query("a", "status", "--no-wait");
       assertThat(status.output()).startsWith("NOT PROTECTED");
       assertThat(status.code()).isEqualTo(1);
-      cluster.awaitAnother("a", "host_unfit", timesUnfit);
       awaitUnfitHosts("laba");
       // The restart of libvirtd may have made the host unfit for another cause at first.
       cluster.await(
@@ -216,7 +213,6 @@ class LibvirtFaultsTest {
       editQemuConfOfA("s/^#lock_manager/lock_manager/");
     }
 
-    cluster.awaitAnother("a", "host_fit", timesFit);
     awaitUnfitHosts();
     cluster.await("b", "a check that finds nothing unsafe", () -> unsafeFindingsOfB().isEmpty());
   }
@@ -233,7 +229,7 @@ class LibvirtFaultsTest {
     String remedy = "chown -h libvirt-qemu " + image;
     assertThat(problems(cluster.report("a"), "image_denied", "remedy")).containsExactly(remedy);
     lab.sh("a", remedy);
-    cluster.awaitEvent("a", "image_accessible", "denied");
+    cluster.awaitEnd("a", "image_denied", "denied");
     assertThat(problems(cluster.report("a"), "image_denied", "guest")).isEmpty();
 
     lab.destroy("a", "denied");
@@ -266,11 +262,8 @@ class LibvirtFaultsTest {
         report ->
             problems(report, "host_drained", "host").contains("labc")
                 && guest(report, "lost").path("ha").asText().equals("on"));
-    long timesFit = lab.timesOfEvent("b", "host_fit");
-    long timesUnfit = lab.timesOfEvent("b", "host_unfit");
     lab.run("stop-svc", "b", "libvirtd", "STOP").succeeded();
     try {
-      cluster.awaitAnother("b", "host_unfit", timesUnfit);
       awaitUnfitHosts("labb");
       assertThat(check("a").output()).contains("guest lost on laba would not fail over");
       LibvirtLab.Result drain = lab.on("a", "timeout", "240", lab.leasehold().toString(), "drain");
@@ -283,13 +276,14 @@ class LibvirtFaultsTest {
       lab.leasehold("c", "drain", "--end").succeeded();
 
       cluster.awaitEvent("c", "guest_restarted", "lost");
+      cluster.awaitBeginning("b", "host_unfit", "labb");
       JsonNode restarts = lab.queryJson("c", "guests lost").at("/guests/0/restarts");
       assertThat(restarts).as("the claims of guest lost").hasSize(1);
     } finally {
       lab.run("stop-svc", "b", "libvirtd", "CONT").succeeded();
     }
 
-    cluster.awaitAnother("b", "host_fit", timesFit);
+    cluster.awaitEnd("b", "host_unfit", "labb");
     assertThat(cluster.processes("lost")).containsExactly("c");
   }
 
@@ -310,9 +304,7 @@ class LibvirtFaultsTest {
   /** Waits for the event and the warning on host a, and for the state and a cause on all hosts. */
   private void awaitHalt(String guest, String cause, String state) {
     cluster.await("a", "the halt of " + guest, () -> !lab.state("a", guest).equals("running"));
-    String uuid = lab.virsh("a", "domuuid", guest).succeeded().output().strip();
-    assertThat(cluster.awaitEvent("a", "guest_halted", guest))
-        .contains(" cause=\"" + cause + "\"", " uuid=\"" + uuid + "\"");
+    assertThat(cluster.awaitEvent("a", "guest_halted", guest)).contains(" halt=\"" + cause + "\"");
     cluster.awaitReport(
         "a",
         "the problem of guest " + guest,

@@ -358,6 +358,11 @@ final class LibvirtLab implements AutoCloseable {
     await(host, "the event " + event, () -> timesOfEvent(host, event) > 0);
   }
 
+  /** Waits until a host has logged the end of a problem of this kind. */
+  void awaitEnd(String host, String kind) {
+    awaitEvent(host, "resolved problem=" + kind);
+  }
+
   long timesOfEvent(String host, String event) {
     return log(host).lines().filter(line -> line.contains("event=" + event + " ")).count();
   }

@@ -51,7 +51,7 @@ class OrdinaryDayTest {
     day.guest("old");
     libvirtAsks(day, false);
     day.start("a", "old");
-    day.lab().awaitEvent("a", "guest_unprotected");
+    day.lab().await("a", "the guest without leases", () -> day.lab().query("a", "status").output().contains("guest old runs here without leases"));
     awaitStatus(day, "a", "NOT PROTECTED: ");
     assertThat(day.lab().query("a", "status", "--monitor").failed().output()).contains("CRITICAL");
     libvirtAsks(day, true);

@@ -95,7 +95,7 @@ class SplitStorageRuns {
     assertAlarm(lab);
     assertThat(lab.log("b")).doesNotContain("event=host_dead", "event=guest_restarted");
     lab.await("b", "the fencing", () -> lab.leasehold("b", "fenced", "--yes", "laba").code() == 0);
-    lab.awaitEvent("b", "storage_split_ended");
+    lab.awaitEnd("b", "storage_split");
     lab.awaitEvent("b", "guest_restarted");
     lab.start("b", "db").succeeded();
   }

@@ -97,12 +97,12 @@ class StorageOutageRuns {
 
   private static void byPromises(LibvirtLab lab) {
     awaitStatus(lab, "a", "would stop the guests: this host has no cluster key");
-    lab.awaitEvent("a", "storage_protection_lost");
+    lab.awaitEvent("a", "outage_not_survived");
     lab.run("connect").succeeded();
     lab.shareNewKey();
     awaitStatus(lab, "a", "is survived for 15 min, because labb promises to wait");
     awaitStatus(lab, "b", "is survived for 15 min, because laba promises to wait");
-    lab.awaitEvent("a", "storage_protection_back");
+    lab.awaitEnd("a", "outage_not_survived");
     changeKeyWithoutHa(lab);
     oneHostIsCutOff(lab);
     bothHostsAreCutOff(lab);
@@ -168,7 +168,7 @@ class StorageOutageRuns {
     awaitUnrenewed(lab, "b", BEYOND_RESET + 4 * IO_TIMEOUT);
     assertThat(status(lab, "a")).startsWith("STORAGE OUTAGE");
     lab.fault("ok", LEASES, "a", "b");
-    lab.awaitEvent("b", "lease_safe_again");
+    lab.awaitEnd("b", "storage_outage");
     awaitStatus(lab, "a", "that the outage is over", text -> !text.contains("STORAGE OUTAGE"));
     assertThat(processes(lab)).isEqualTo(before);
     assertThat(lab.log("b")).contains("event=storage_outage").doesNotContain("event=lease_lost");
@@ -185,12 +185,12 @@ class StorageOutageRuns {
     assertThat(awaitStatus(lab, "a", "STORAGE OUTAGE")).contains("an outage is announced until");
     lab.awaitEvent("b", "storage_outage");
     lab.fault("ok", LEASES, "b");
-    lab.awaitEvent("b", "lease_safe_again");
+    lab.awaitEnd("b", "storage_outage");
     awaitUnrenewed(lab, "a", BEYOND_RESET);
     assertThat(lab.start("b", "web").failed().output())
         .contains("through a storage outage, so its leases are free at");
     lab.fault("ok", LEASES, "a");
-    lab.awaitEvent("a", "lease_safe_again");
+    lab.awaitEnd("a", "storage_outage");
     assertThat(processes(lab)).isEqualTo(before);
 
     lab.leasehold("a", "maintenance", "storage", "0").succeeded();

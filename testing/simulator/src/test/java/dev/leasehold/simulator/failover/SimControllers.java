@@ -255,8 +255,8 @@ final class SimControllers implements Ports.DaemonPort {
   public void report(GuestEvent event) {
     String name =
         switch (event.kind()) {
-          case CRASHED, RESTARTED, MOVED, DOWN, SETTLED -> "guest_" + event.kind();
-          case AUTOSTART_SKIPPED, DUPLICATE_UUID -> event.kind().name();
+          case CRASHED, RESTARTED, MOVED, ENDED -> "guest_" + event.kind();
+          case AUTOSTART_SKIPPED -> event.kind().name();
         };
     // How long a guest was down depends on the seed, so only a bound that is false is logged.
     boolean isFalseBound =
@@ -284,7 +284,9 @@ final class SimControllers implements Ports.DaemonPort {
   @Override
   public void reportProblem(RecordProblem problem) {
     addToTimeline(
-        "warning: the record of " + problem.guest() + " is not complete: " + problem.cause());
+        problem.kind() == RecordProblem.Kind.COPY
+            ? "event duplicate_uuid: guest " + problem.guest() + " is a copy: " + problem.cause()
+            : "warning: the record of " + problem.guest() + " is not complete: " + problem.cause());
   }
 
   @Override

@@ -101,7 +101,8 @@ class GuestWatchTest {
     host.pass(5);
     libvirt.learnOfLackOfSpace();
     host.pass(70);
-    assertThat(host.told).containsExactly("halted: io_error", "halted: no_space", "resumed");
+    assertThat(host.told).containsExactly("halted: io_error", "halted: no_space");
+    assertThat(host.watch().halts()).isEmpty();
   }
 
   @Test
@@ -146,7 +147,8 @@ class GuestWatchTest {
 
     libvirt.fillStorage(false);
     host.pass(66);
-    assertThat(host.told).containsExactly("halted: no_space", "resumed");
+    assertThat(host.told).containsExactly("halted: no_space");
+    assertThat(host.watch().halts()).isEmpty();
     assertThat(host.halt()).isEmpty();
   }
 
@@ -175,7 +177,8 @@ class GuestWatchTest {
     host.hasHa = false;
     host.isAfterOutage = true;
     host.pass(10);
-    assertThat(host.told).containsExactly("halted: io_error", "resumed");
+    assertThat(host.told).containsExactly("halted: io_error");
+    assertThat(host.watch().halts()).isEmpty();
   }
 
   @ParameterizedTest

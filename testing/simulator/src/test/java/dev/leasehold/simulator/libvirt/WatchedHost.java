@@ -121,11 +121,6 @@ final class WatchedHost implements GuestWatch.WatchPort {
   }
 
   @Override
-  public void resumed(Guest guest, Halt cause) {
-    told.add("resumed");
-  }
-
-  @Override
   public void warn(String message) {
     told.add(message);
   }
