@@ -454,7 +454,7 @@ scene_hardware_watchdog() { # The same on kvm1, which runs in QEMU for this scen
   note "kernel $(on kvm1 uname -r)"
   freeze_daemon kvm1
   cut_power kvm1 # An emulated boot would take minutes.
-  lasting_alarms='host_silent|host_dead|host_offline|host_loss_not_covered'
+  lasting_alarms='host_silent|host_offline|host_loss_not_covered'
   await_restart web1 $from
   undisturbed kvm2 db2
 }

@@ -7,10 +7,22 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import java.time.Duration;
+import java.time.Instant;
 
 /** What {@link ProblemTracker} needs to know about each kind of problem. */
 public final class ProblemRules {
+  /** A drain that lasts longer than this may have been forgotten. */
+  private static final Duration LONG_DRAIN = Duration.ofHours(4);
+
   private ProblemRules() {}
+
+  /** Returns a problem with the severity that its age gives it. */
+  static Problem aged(Problem problem, Instant now) {
+    boolean isOverdue =
+        problem.kind() == ProblemKind.HOST_DRAINED
+            && problem.time(Field.SINCE).filter(now.minus(LONG_DRAIN)::isAfter).isPresent();
+    return isOverdue ? problem.withSeverity(Problem.Severity.WARNING) : problem;
+  }
 
   /**
    * Returns for how long a problem that polls find must last before it is an event. A problem that
@@ -44,6 +56,8 @@ public final class ProblemRules {
           Duration.ofSeconds(60);
       // Hosts need up to four renewals to find each other.
       case OUTAGE_NOT_SURVIVED -> Duration.ofSeconds(80);
+      // An ordinary restart is over by then. A restart that is blocked is announced at once.
+      case GUEST_DOWN -> Duration.ofSeconds(90);
       case NOT_READY -> Duration.ofMinutes(10);
       default -> Duration.ofSeconds(10);
     };

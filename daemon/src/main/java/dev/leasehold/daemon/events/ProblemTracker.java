@@ -96,7 +96,8 @@ public final class ProblemTracker {
     /** A producer that could not know may need as long as the grace to find the problem again. */
     void keepOpen(long now) {
       Duration wait = isInherited ? hold.plus(START) : hold;
-      boolean hasProof = ProblemRules.isOfHostLease(problem.kind());
+      boolean hasProof =
+          ProblemRules.isOfHostLease(problem.kind()) || problem.kind() == ProblemKind.GUEST_DOWN;
       endsAt = now + (hasProof ? hold : wait.plus(ProblemRules.grace(problem.kind()))).toNanos();
     }
   }
@@ -308,7 +309,9 @@ public final class ProblemTracker {
   }
 
   private synchronized List<Problem> marked(List<Problem> found) {
-    return mutes.apply(found.stream().map(this::withBeginning).toList());
+    Instant now = clock.wallTime();
+    return mutes.apply(
+        found.stream().map(it -> ProblemRules.aged(withBeginning(it), now)).toList());
   }
 
   private Problem withBeginning(Problem problem) {

@@ -141,7 +141,9 @@ public final class OutageReporter implements LeaseListener {
         report.addProblem(withEarliestStop(inProgress(standing), standing));
       } else {
         space.nearlyFull().ifPresent(report::addProblem);
-        lostProtection(standing).ifPresent(report::addProblem);
+        lostProtection(standing)
+            .map(it -> it.noticeIf(standing.lacksOnlyFailingHosts()))
+            .ifPresent(report::addProblem);
       }
     }
   }

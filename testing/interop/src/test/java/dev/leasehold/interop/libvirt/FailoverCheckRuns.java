@@ -172,6 +172,10 @@ class FailoverCheckRuns {
                 .asString()
                 .contains(cause));
     await(lab, "b", "status --no-wait", said -> said.contains("big2, bridged, locked and 4 more"));
+    eventually(
+        "the daemon has announced the lost cover by itself",
+        LONG,
+        () -> lab.log("b").contains("event=host_loss_not_covered"));
   }
 
   private static void cutThePower(LibvirtLab lab) {

@@ -139,6 +139,13 @@ class HighAvailabilityTest {
 
     runsOnlyOn("b", "a");
     awaitStatus("a", "the drain in the report", it -> problems(it).contains("host_drained"));
+    awaitStatus(
+        "b",
+        "that the drain and the cover which it takes away are mere notices",
+        status ->
+            List.of("host_drained", "host_loss_not_covered").stream()
+                .map(kind -> HaCluster.problems(status.path("report"), kind, "severity"))
+                .allMatch(List.of("notice")::equals));
     assertThat(lab.sh("a", "virsh list --all --name")).isEmpty();
     assertThat(lab.file("a", VARIABLES)).exists();
     assertThat(bootsInUefiVariables("b")).as("a migration boots nothing").isEqualTo(boots);
