@@ -61,6 +61,9 @@ public final class ProblemTracker {
   private final RateLimit quietEvents;
   private final Map<String, Course> courses = new LinkedHashMap<>();
 
+  /** The wait for inherited problems counts from the first poll, however long the start took. */
+  private boolean hasPolled;
+
   /** One problem from its beginning to its end. Times are nanoseconds of the boot-time clock. */
   private static final class Course {
     private final Instant since;
@@ -124,7 +127,6 @@ public final class ProblemTracker {
         course.isRecorded = true;
         course.wasNotified = event.notifies();
         course.notified = event.notifies() ? problem.get().severity() : Severity.NOTICE;
-        course.keepOpen(clock.bootNanos());
       }
     }
   }
@@ -198,7 +200,7 @@ public final class ProblemTracker {
     for (String key : List.copyOf(courses.keySet())) {
       Course course = Objects.requireNonNull(courses.get(key));
       boolean isSurplus = counts.merge(course.problem.kind(), -1, Integer::sum) >= MAX_TRACKED;
-      if (undecided.contains(key)) {
+      if (undecided.contains(key) || (course.isInherited && !hasPolled)) {
         course.keepOpen(now);
       } else if (!course.hasEnded && now - course.endsAt >= 0) {
         end(course);
@@ -207,6 +209,7 @@ public final class ProblemTracker {
         courses.remove(key);
       }
     }
+    hasPolled = true;
   }
 
   private Optional<Course> current(Problem problem) {

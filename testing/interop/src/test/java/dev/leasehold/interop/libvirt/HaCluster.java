@@ -163,6 +163,11 @@ record HaCluster(LibvirtLab lab, List<String> hosts) implements AutoCloseable {
     return eventLines(host, guest).get(events(host, guest).indexOf(event));
   }
 
+  /** Waits until a host has logged an event more often than it had before. */
+  void awaitAnother(String host, String event, long timesBefore) {
+    await(host, "the event " + event, () -> lab.timesOfEvent(host, event) > timesBefore);
+  }
+
   /** Waits until a host has logged the beginning of a problem, given by its kind and subject. */
   void awaitBeginning(String host, String kind, String subject) {
     awaitLastEvent(host, kind + " " + subject, kind);
