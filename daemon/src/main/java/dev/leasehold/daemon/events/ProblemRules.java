@@ -11,7 +11,7 @@ import java.time.Instant;
 
 /** What {@link ProblemTracker} needs to know about each kind of problem. */
 public final class ProblemRules {
-  /** A drain that lasts longer than this may have been forgotten. */
+  /** A drain or a pause that lasts longer than this may have been forgotten. */
   private static final Duration LONG_DRAIN = Duration.ofHours(4);
 
   private ProblemRules() {}
@@ -19,7 +19,8 @@ public final class ProblemRules {
   /** Returns a problem with the severity that its age gives it. */
   static Problem aged(Problem problem, Instant now) {
     boolean isOverdue =
-        problem.kind() == ProblemKind.HOST_DRAINED
+        (problem.kind() == ProblemKind.HOST_DRAINED
+                || problem.kind() == ProblemKind.HOST_LOSS_NOT_COVERED)
             && problem.time(Field.SINCE).filter(now.minus(LONG_DRAIN)::isAfter).isPresent();
     return isOverdue ? problem.withSeverity(Problem.Severity.WARNING) : problem;
   }

@@ -92,6 +92,32 @@ class ProblemTrackerTest implements Clock {
   }
 
   @Test
+  void aSetUpUnderRunningGuestsAndAnOrdinaryRestartNotifyNobody() {
+    poll(
+        40,
+        ProblemKind.GUEST_WITHOUT_LEASES.problem(),
+        ProblemKind.LIBVIRT_UNPROTECTED.problem(),
+        ProblemKind.HOST_UNFIT.problem(),
+        ProblemKind.OUTAGE_NOT_SURVIVED.problem(),
+        ProblemKind.GUEST_DOWN.problem());
+    assertThat(notified()).isEmpty();
+    poll(60, ProblemKind.GUEST_DOWN.problem());
+    assertThat(notified()).containsExactly("critical");
+  }
+
+  @Test
+  void aDrainWarnsAfterFourHoursEvenIfTheDaemonIsRestarted() {
+    Problem drained = ProblemKind.HOST_DRAINED.problem().with(Field.HOST, "kvm2");
+    poll(4 * 3600 - 60, drained);
+    assertThat(notified()).isEmpty();
+    tracker = newDaemon();
+    poll(120, drained);
+    assertThat(tracker.shown(List.of(drained)).getFirst().severity()).isEqualTo(Severity.WARNING);
+    poll(60);
+    assertThat(notified()).containsExactly("warning", "ok");
+  }
+
+  @Test
   void aProblemThatFlapsSoonStaysOpen() {
     for (int i = 0; i < 100; i++) {
       poll(20, WARNING);

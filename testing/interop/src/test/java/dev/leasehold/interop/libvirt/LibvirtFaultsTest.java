@@ -111,6 +111,15 @@ class LibvirtFaultsTest {
       assertThat(lab.query("a", "status", "--no-wait").failed().output())
           .startsWith("GUESTS DOWN: ")
           .contains("guest plain is halted");
+      for (String host : cluster.hosts()) {
+        cluster.awaitReport(
+            host,
+            "that only the halted guest with HA is down",
+            report -> {
+              List<String> down = problems(report, "guest_down", "guest");
+              return down.contains("broken") && !down.contains("plain");
+            });
+      }
       cluster.writeSector("full");
       awaitHalt("full", "no_space", "paused");
     } finally {
