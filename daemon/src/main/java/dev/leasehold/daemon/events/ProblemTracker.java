@@ -80,7 +80,7 @@ public final class ProblemTracker {
     /** A severity above this one is worth a notification. */
     private Severity notified = Severity.NOTICE;
 
-    /** The cause in the last event that this daemon has recorded. */
+    /** The cause that this daemon has last recorded or restated. */
     private Optional<String> cause = Optional.empty();
 
     /** Since when the problem has been listed, or has needed attention if it does. */
@@ -150,6 +150,7 @@ public final class ProblemTracker {
         .filter(course -> course.cause.filter(it -> !it.equals(problem.get(Field.CAUSE))).isPresent())
         .ifPresent(course -> course.notified = Severity.NOTICE);
     begin(problem);
+    current(problem).orElseThrow().cause = Optional.of(problem.get(Field.CAUSE));
   }
 
   /** Whether the beginning of this problem was recorded, and its end was not. */
