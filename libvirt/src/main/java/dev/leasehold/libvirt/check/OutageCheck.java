@@ -126,7 +126,7 @@ public final class OutageCheck {
     return programs.run("dmsetup", "table", "--target", "multipath").orElse(List.of()).stream()
         .filter(line -> line.contains(": ") && line.contains(" multipath "))
         .filter(line -> !line.contains(" queue_if_no_path "))
-        .map(
+        .<CheckResult>map(
             line ->
                 Topic.OUTAGE.warning(
                     "the multipath device %s does not queue while it has no path, so an outage gives I/O errors"

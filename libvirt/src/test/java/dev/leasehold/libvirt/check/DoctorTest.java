@@ -142,7 +142,7 @@ class DoctorTest {
   }
 
   private static void assertFound(
-      List<CheckResult> findings, String level, Topic topic, String message) {
+      List<? extends CheckResult> findings, String level, Topic topic, String message) {
     assertThat(findings)
         .as("%s %s %s", level, topic, message)
         .anyMatch(
