@@ -338,8 +338,10 @@ final class Daemon {
       try {
         Report raw = report(context.recovery(), registry);
         context.problems().update(survey.join().problems(raw), it -> mayPersist(it, raw, context));
-      } catch (RuntimeException e) {
+      } catch (RuntimeException | Error e) {
         taskFailed("problems", e);
+        Problem blind = ProblemKind.SERVICE_UNAVAILABLE.problem().because("internal error: " + e);
+        context.problems().begin(blind.with(Problem.Field.SERVICE, "alarms"));
       }
       // The other polls wait for multiples of their intervals too, so the daemon wakes only once.
       long late = Math.floorMod(context.clock().bootNanos(), PROBLEMS_INTERVAL.toNanos());

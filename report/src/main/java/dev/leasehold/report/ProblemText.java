@@ -426,6 +426,11 @@ public final class ProblemText {
   public static String end(Problem problem) {
     String subject = problem.subject();
     String in = subject.isEmpty() ? "" : " in " + subject;
+    String lockspace = problem.get(Field.LOCKSPACE);
+    if (!lockspace.isEmpty() && !StoreAddress.isStore(lockspace)) {
+      return "the problem %s is over, or this host no longer uses lockspace %s"
+          .formatted(problem.kind().text(), lockspace);
+    }
     return switch (problem.kind()) {
       case RENEWAL_FAILED, LEASE_AT_RISK, STORAGE_OUTAGE ->
           "this host renews its leases" + in + " again";
@@ -440,7 +445,8 @@ public final class ProblemText {
       case GUEST_WITHOUT_LEASES -> "guest " + subject + " no longer runs without leases";
       case GUEST_DOWN -> "guest " + subject + " no longer waits for a restart";
       case GUEST_HALTED -> "guest " + subject + " is no longer halted";
-      case HOST_SILENT, HOST_OFFLINE -> "host " + subject + " is no longer missing";
+      case HOST_SILENT -> "host " + subject + " is back, or was fenced or retired";
+      case HOST_OFFLINE -> "host " + subject + " is back, or was retired";
       case HOST_UNFIT -> "host " + subject + " can start guests again";
       case HOST_DRAINED -> "host " + subject + " is no longer drained";
       default ->

@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.events;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.Problem.Severity;
@@ -44,6 +45,7 @@ import java.util.SequencedSet;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * Turns the notifications of the engine and the services into events, and logs, counts, remembers
@@ -94,7 +96,7 @@ public final class EventLog implements LeaseListener {
     return hosts;
   }
 
-  /** Loads the events of the previous daemon, which must be given oldest first. */
+  /** Loads the events of the previous daemon, oldest first. Call {@link #notifyBy} before. */
   public void resume(List<DaemonEvent> before) {
     before.forEach(this::remember);
     before.forEach(hosts::resume);
@@ -179,13 +181,11 @@ public final class EventLog implements LeaseListener {
    * in the problem's lockspace, or does not know yet what has become of the problem's host.
    */
   public boolean mayPersist(Problem problem) {
-    if (!ProblemRules.needsStorage(problem.kind())) {
+    if (!ProblemRules.needsStorage(problem.kind()) || isAbandoned(problem)) {
       return false;
     }
     Optional<Name> healthy =
-        engine.stream()
-            .flatMap(manager -> manager.lockspaces().all().stream())
-            .filter(view -> view.spec().name().toString().equals(ProblemRules.lockspace(problem)))
+        lockspaceOf(problem)
             .filter(view -> isHealthy(DaemonSpace.of(view, clock.monotonicSeconds())))
             .map(view -> view.spec().name())
             .findFirst();
@@ -193,6 +193,21 @@ public final class EventLog implements LeaseListener {
         || (!problem.get(Field.HOST).isEmpty()
             && problem.kind() != ProblemKind.GUEST_DOWN // The guest may run on another host now.
             && hosts.mayPersist(healthy.get(), problem));
+  }
+
+  private Stream<LockspaceView> lockspaceOf(Problem problem) {
+    return engine.stream()
+        .flatMap(manager -> manager.lockspaces().all().stream())
+        .filter(view -> view.spec().name().toString().equals(ProblemRules.lockspace(problem)));
+  }
+
+  /** A client may have given its lockspace up for good. That is assumed once a problem is a day old. */
+  private boolean isAbandoned(Problem problem) {
+    Instant yesterday = clock.wallTime().minus(Duration.ofDays(1));
+    return !StoreAddress.isStore(ProblemRules.lockspace(problem))
+        && !problems.isDaemonNew()
+        && problem.time(Field.SINCE).filter(yesterday::isAfter).isPresent()
+        && lockspaceOf(problem).findAny().isEmpty();
   }
 
   private static boolean isHealthy(DaemonSpace space) {

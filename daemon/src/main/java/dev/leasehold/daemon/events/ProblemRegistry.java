@@ -21,9 +21,6 @@ import java.util.stream.Stream;
  * they are over. Thread-safe.
  */
 public final class ProblemRegistry implements LeaseListener {
-  /** The problems that follow from lost leases, and are listed until their lockspace is gone. */
-  private static final List<ProblemKind> AFTER_LOSS =
-      List.of(ProblemKind.HOST_ID_CONFLICT, ProblemKind.HOLDER_STUCK, ProblemKind.LATE_WRITES);
 
   private final EventLog events;
   private final Map<String, List<Problem>> open = new ConcurrentSkipListMap<>();
@@ -81,13 +78,18 @@ public final class ProblemRegistry implements LeaseListener {
     afterLoss(lockspace, Facts.problem(writer, untilReset.map(events::timeAfter)));
   }
 
+  /** Reports a problem that follows from lost leases, until their lockspace is gone. */
   private void afterLoss(Name lockspace, Problem problem) {
-    begin(problem.kind() + " " + lockspace, Facts.in(lockspace, problem));
+    begin(lossIn(lockspace) + ProblemRules.key(problem), Facts.in(lockspace, problem));
+  }
+
+  private static String lossIn(Name lockspace) {
+    return "loss in " + lockspace + ": ";
   }
 
   @Override
   public void gone(Name lockspace) {
-    AFTER_LOSS.forEach(kind -> over(kind + " " + lockspace));
+    open.keySet().removeIf(about -> about.startsWith(lossIn(lockspace)));
   }
 
   /** The problems that are not over. */

@@ -28,8 +28,10 @@ public final class ProblemRules {
   /**
    * Returns for how long a problem that polls find must last before it is an event. A problem that
    * is given to {@link ProblemTracker#begin} has no grace.
+   *
+   * @param isDaemonNew whether a set-up may still be under way
    */
-  static Duration grace(ProblemKind kind) {
+  static Duration grace(ProblemKind kind, boolean isDaemonNew) {
     return switch (kind) {
       case RESET_COMING,
           IMAGE_DENIED,
@@ -39,10 +41,10 @@ public final class ProblemRules {
           JOURNAL_UNWRITABLE,
           HOST_DRAINED ->
           Duration.ZERO;
+      case GUEST_WITHOUT_LEASES -> Duration.ofSeconds(isDaemonNew ? 60 : 0);
+      case LIBVIRT_UNPROTECTED -> Duration.ofSeconds(isDaemonNew ? 60 : 10);
       // A set-up, a boot or a restart causes these problems for a while.
-      case GUEST_WITHOUT_LEASES,
-          LIBVIRT_UNPROTECTED,
-          HOST_UNPROTECTED,
+      case HOST_UNPROTECTED,
           HOST_UNFIT,
           HOST_WITHOUT_HA,
           HOST_LOSS_NOT_COVERED,
@@ -132,10 +134,15 @@ public final class ProblemRules {
 
   /** Returns the key that identifies a problem from its beginning to its end. */
   static String key(Problem problem) {
-    String subject = isOfHostLease(problem.kind()) ? "" : problem.subject().replace('\n', ' ');
+    String subject =
+        switch (problem.kind()) {
+          case HOLDER_STUCK, LATE_WRITES -> problem.get(Field.PID);
+          case IMAGE_DENIED, IMAGE_REMOVED -> problem.subject() + " " + problem.get(Field.FILE);
+          default -> isOfHostLease(problem.kind()) ? "" : problem.subject();
+        };
     String lockspace = lockspace(problem);
     return problem.kind().text()
-        + (subject.isEmpty() ? "" : " " + subject)
+        + (subject.isEmpty() ? "" : " " + subject.replace('\n', ' '))
         + (StoreAddress.isStore(lockspace) ? "" : " in " + lockspace);
   }
 

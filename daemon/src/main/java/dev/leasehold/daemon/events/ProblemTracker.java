@@ -54,6 +54,13 @@ public final class ProblemTracker {
   /** Beyond this number of problems of one kind, those that are not found now are forgotten. */
   private static final int MAX_TRACKED = 1000;
 
+  /** {@code leasehold setup} starts the daemon, and is over within this time. */
+  private static final Duration SETUP = Duration.ofMinutes(5);
+
+  /** The fact of a beginning that was passed to {@code notify_command}. */
+  private static final String SENT_TO = "sent_to";
+
+  private final long startedAt;
   private final EventLog events;
   private final Clock clock;
   private final Mutes mutes = new Mutes();
@@ -101,13 +108,14 @@ public final class ProblemTracker {
       Duration wait = isInherited ? hold.plus(START) : hold;
       boolean hasProof =
           ProblemRules.isOfHostLease(problem.kind()) || problem.kind() == ProblemKind.GUEST_DOWN;
-      endsAt = now + (hasProof ? hold : wait.plus(ProblemRules.grace(problem.kind()))).toNanos();
+      endsAt = now + (hasProof ? hold : wait.plus(ProblemRules.grace(problem.kind(), /* isDaemonNew= */ isInherited))).toNanos();
     }
   }
 
   ProblemTracker(EventLog events, Clock clock) {
     this.events = events;
     this.clock = clock;
+    this.startedAt = clock.bootNanos();
     this.notifications = new RateLimit(clock, MAX_NOTIFIED, WINDOW);
     this.quietEvents = new RateLimit(clock, MAX_QUIET, WINDOW);
   }
@@ -117,16 +125,20 @@ public final class ProblemTracker {
     return mutes;
   }
 
-  /** Continues the problems that earlier daemons have left open. The events are oldest first. */
+  /** Continues the problems that earlier daemons have left open. The events are oldest first. A problem is notified anew only if {@code notify_command} was missing or failing. */
   synchronized void resume(List<DaemonEvent> before) {
-    for (DaemonEvent event : DaemonEvent.unresolved(before)) {
+    List<DaemonEvent> open = DaemonEvent.unresolved(before);
+    boolean wasFailing = open.stream().anyMatch(it -> it.is(ProblemKind.NOTIFY_FAILS));
+    for (DaemonEvent event : open) {
       Optional<Problem> problem = Facts.problem(event);
       if (problem.isPresent()) {
         Course course = follow(problem.get());
         course.isInherited = true;
         course.isRecorded = true;
         course.wasNotified = event.notifies();
-        course.notified = event.notifies() ? problem.get().severity() : Severity.NOTICE;
+        boolean isOwed =
+            events.notifier().isPresent() && (wasFailing || event.fact(SENT_TO).isEmpty());
+        course.notified = event.notifies() && !isOwed ? problem.get().severity() : Severity.NOTICE;
       }
     }
   }
@@ -151,6 +163,10 @@ public final class ProblemTracker {
         .ifPresent(course -> course.notified = Severity.NOTICE);
     begin(problem);
     current(problem).orElseThrow().cause = Optional.of(problem.get(Field.CAUSE));
+  }
+
+  boolean isDaemonNew() {
+    return clock.bootNanos() - startedAt < SETUP.toNanos();
   }
 
   /** Whether the beginning of this problem was recorded, and its end was not. */
@@ -192,7 +208,7 @@ public final class ProblemTracker {
     long now = clock.bootNanos();
     for (Problem problem : found.values()) {
       Course course = follow(problem);
-      if (clock.bootNanos() - course.risenAt >= ProblemRules.grace(problem.kind()).toNanos()) {
+      if (clock.bootNanos() - course.risenAt >= ProblemRules.grace(problem.kind(), isDaemonNew()).toNanos()) {
         announce(course, () -> ProblemText.sentence(problem));
       }
     }
@@ -258,6 +274,7 @@ public final class ProblemTracker {
     if (rank(problem).compareTo(course.notified) > 0 && notifications.take(budget)) {
       course.notified = problem.severity();
       course.wasNotified = true;
+      events.notifier().ifPresent(_ -> facts.put(SENT_TO, "notify_command"));
       record(problem.kind().text(), course, facts, message.get() + notifications.note(budget));
     } else if (!course.isRecorded && quietEvents.take(budget)) {
       facts.put(DaemonEvent.QUIET, whyQuiet(problem));

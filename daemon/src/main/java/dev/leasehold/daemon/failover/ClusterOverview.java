@@ -110,7 +110,7 @@ final class ClusterOverview {
               report.guests().stream()
                   .anyMatch(it -> it.name().equals(problem.subject()) && mayBeDown(it, cluster.get()));
           // A host that is offline has not been repaired.
-          case HOST_SILENT, HOST_OFFLINE, HOST_UNFIT, HOST_UNPROTECTED, NO_CARRIER ->
+          case HOST_OFFLINE, HOST_UNFIT, HOST_UNPROTECTED, NO_CARRIER ->
               report.offline().stream().anyMatch(it -> it.name().equals(problem.subject()));
           default -> false;
         };

@@ -472,6 +472,10 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
 
   @Override
   public boolean mayPersist(Problem problem, Report report) {
+    // These problems are found without records, and so also while failover does not work.
+    if (problem.kind() == ProblemKind.HOST_SILENT || problem.kind() == ProblemKind.FENCE_FAILED) {
+      return report.offline().stream().anyMatch(it -> it.name().equals(problem.subject()));
+    }
     return config.restarts().isOn()
         && ProblemRules.isOfCluster(problem.kind())
         && overview.map(it -> it.mayPersist(problem, report)).orElse(true);

@@ -78,7 +78,7 @@ public record DaemonEvent(
 
   /** Whether this event says that something is in order again. */
   public boolean isGoodNews() {
-    return isEnd() || is(EventName.GUEST_RESTARTED);
+    return isEnd() || is(EventName.GUEST_RESTARTED) || is(EventName.GUEST_PROTECTED);
   }
 
   /** Returns the event's name, or the kind of the problem that it ends. */
@@ -131,6 +131,7 @@ public record DaemonEvent(
       case GUEST_CRASHED, GUEST_ENDED, GUEST_RESTARTED, GUEST_MOVED -> "guest " + fact("uuid");
       case SETTING_CHANGED -> "setting " + fact("setting");
       case SETTINGS_REFUSED -> "settings";
+      case GUEST_PROTECTED -> "leases of " + fact("guest");
       case DISK_SHARED -> "disks of " + fact("guest");
       case LEASE_RESTORED -> "lease file " + fact("file");
       case AUTOSTART_SKIPPED -> "autostart " + fact("uuid");

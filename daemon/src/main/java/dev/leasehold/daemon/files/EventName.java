@@ -33,6 +33,8 @@ public enum EventName {
 
   /** The file of a held lease was removed or replaced, and this host has put the lease back. */
   LEASE_RESTORED(System.Logger.Level.ERROR),
+  /** A guest has got a lease without which it had been running. */
+  GUEST_PROTECTED(System.Logger.Level.WARNING),
   /** A local disk of a running guest has become reachable by other hosts. */
   DISK_SHARED(System.Logger.Level.WARNING),
   /** This host has taken a new value of one of the cluster's settings. */

@@ -149,6 +149,11 @@ public final class LibvirtService implements Service {
     }
 
     @Override
+    public void acquiredLate(Guest guest, String message) {
+      context.events().ofCluster(EventName.GUEST_PROTECTED, Map.of("guest", guest.name()), message);
+    }
+
+    @Override
     public void settingChanged(Key key, String message) {
       context
           .events()

@@ -35,6 +35,12 @@ public record EventSetup(Settings settings, DaemonLog log) {
   /** Returns the daemon's event log, which continues that of the previous daemon. */
   public EventLog open(Clock clock) {
     EventLog events = new EventLog(clock, log::log);
+    Optional<String> command = settings.options().text(DaemonOption.NOTIFY_COMMAND);
+    if (command.isPresent()) {
+      String host =
+          settings.options().text(DaemonOption.OUR_HOST_NAME).orElseGet(HostName::current);
+      events.notifyBy(new Notifier(command.get(), host, clock, log::warn), MAX_EVENTS);
+    }
     CompletableFuture<EventFile> book = Threads.supply("leasehold-own-disk", this::openEventFile);
     try {
       events.resume(book.get(DISK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS).events());
@@ -52,12 +58,6 @@ public record EventSetup(Settings settings, DaemonLog log) {
             MAX_EVENTS,
             _ -> true,
             (event, leftOut) -> book.join().keep(event, leftOut)));
-    Optional<String> command = settings.options().text(DaemonOption.NOTIFY_COMMAND);
-    if (command.isPresent()) {
-      String host =
-          settings.options().text(DaemonOption.OUR_HOST_NAME).orElseGet(HostName::current);
-      events.notifyBy(new Notifier(command.get(), host, clock, log::warn), MAX_EVENTS);
-    }
     return events;
   }
 

@@ -368,14 +368,15 @@ class EventLogTest {
   void whatADeadGuestWroteMayStillLand() {
     LateWriter guest = new LateWriter(4242, "process 4242 (guest web1)", "nas:/images (nfs4)");
     registry.writesMayLand(LS, guest, Optional.of(Duration.ofSeconds(50)));
-    registry.writesMayLand(Name.of("B"), new LateWriter(4243, "process 4243", ""), Optional.empty());
+    registry.writesMayLand(LS, new LateWriter(4243, "process 4243", ""), Optional.empty());
     List<String> told = lines();
     assertThat(told.getFirst())
         .startsWith("ERROR event=late_writes lockspace=\"LS\" pid=4242 msg=\"process 4242 (guest")
         .contains("nas:/images (nfs4)", "reset at TIME unless");
     assertThat(told.getLast()).contains("there is no watchdog", "Power it off");
+    assertThat(registry.problems()).hasSize(2);
     registry.gone(LS);
-    assertThat(registry.problems()).hasSize(1);
+    assertThat(registry.problems()).isEmpty();
   }
 
   @Test

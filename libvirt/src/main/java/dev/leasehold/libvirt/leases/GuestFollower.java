@@ -204,7 +204,7 @@ final class GuestFollower implements AutoCloseable {
         if (outcome.runs() && !outcome.late().isEmpty()) {
           String disks =
               outcome.late().stream().map(Wanted::described).collect(Collectors.joining(", "));
-          log.warn(guest + " ran without the lease of " + disks + ", and has it now");
+          log.acquiredLate(guest, guest + " ran without the lease of " + disks + ", and has it now");
         }
         failingSince = Optional.empty();
         problem = Optional.empty();

@@ -17,6 +17,11 @@ public interface Log extends ClusterLog {
     log(System.Logger.Level.ERROR, "split brain of " + guest + ": " + cause);
   }
 
+  /** Reports that a guest that ran without a lease has acquired it. */
+  default void acquiredLate(Guest guest, String message) {
+    warn(message);
+  }
+
   /** Reports that the file of a held lease was removed or replaced, and is in order again. */
   default void leaseRestored(ResourceLocation lease, String message) {
     log(System.Logger.Level.ERROR, message);

@@ -226,7 +226,7 @@ class StatusOutputsTest {
           .filteredOn(line -> line.matches("kvm1 +[a-z]+ .*"))
           .singleElement()
           .satisfies(row -> assertThat(row).doesNotContain("dead"));
-      all.ask("events", "host kvm1 is no longer missing");
+      all.ask("events", "host kvm1 is back");
       // The host that has returned has one row on its own page, too, and the same verdict.
       assertThat(returned.assertAllShow(back, 2, true)).startsWith("GUESTS DOWN: ");
       assertThat(hosts(returned.status()).filter(host -> host.get("name").equals("kvm1")))

@@ -238,7 +238,7 @@ class LibvirtFaultsTest {
     String remedy = "chown -h libvirt-qemu " + image;
     assertThat(problems(cluster.report("a"), "image_denied", "remedy")).containsExactly(remedy);
     lab.sh("a", remedy);
-    cluster.awaitEnd("a", "image_denied", "denied");
+    cluster.awaitEnd("a", "image_denied", "denied " + image);
     assertThat(problems(cluster.report("a"), "image_denied", "guest")).isEmpty();
 
     lab.destroy("a", "denied");
