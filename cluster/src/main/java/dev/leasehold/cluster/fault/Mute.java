@@ -14,15 +14,16 @@ import java.util.Optional;
  * problem of the same kind and subject, so a mute that was forgotten or replayed hides nothing new.
  *
  * @param severity the severity that the problem had when it was muted
+ * @param holders the hash of its {@link Field#HOLDER}, so that no further guest is covered
  * @param at the time of the mute
  */
-public record Mute(ProblemKind kind, String subject, Severity severity, Instant at) {
+public record Mute(ProblemKind kind, String subject, Severity severity, int holders, Instant at) {
   /** Another host may notice the same problem this much later, or have a clock that is ahead. */
   private static final Duration LAG = Duration.ofMinutes(1);
 
   /** Returns the mute of a problem as it is now. */
   public static Mute of(Problem problem, Instant now) {
-    return new Mute(problem.kind(), problem.subject(), problem.severity(), now);
+    return new Mute(problem.kind(), problem.subject(), problem.severity(), problem.get(Field.HOLDER).hashCode(), now);
   }
 
   /** Whether a problem is the one that was muted, whatever its severity is now. */
@@ -30,6 +31,7 @@ public record Mute(ProblemKind kind, String subject, Severity severity, Instant 
     return kind.canBeMuted()
         && problem.kind() == kind
         && problem.subject().equals(subject)
+        && problem.get(Field.HOLDER).hashCode() == holders
         && problem.time(Field.SINCE).filter(at.plus(LAG)::isAfter).isPresent();
   }
 
@@ -40,19 +42,19 @@ public record Mute(ProblemKind kind, String subject, Severity severity, Instant 
 
   /** Returns the text with which this mute is stored. */
   public String text() {
-    return String.join(" ", kind.name(), severity.name(), at.toString(), subject);
+    return String.join(" ", kind.name(), severity.name(), Integer.toString(holders), at.toString(), subject);
   }
 
   /** Parses a {@link #text}; empty if it is invalid, or has a kind of a later version. */
   public static Optional<Mute> parse(String text) {
-    String[] words = text.split(" ", 4);
-    if (words.length < 4) {
+    String[] words = text.split(" ", 5);
+    if (words.length < 5) {
       return Optional.empty();
     }
     try {
       ProblemKind kind = ProblemKind.valueOf(words[0]);
       return Optional.of(
-          new Mute(kind, words[3], Severity.valueOf(words[1]), StoredTime.parse(words[2])));
+          new Mute(kind, words[4], Severity.valueOf(words[1]), Integer.parseInt(words[2]), StoredTime.parse(words[3])));
     } catch (IllegalArgumentException | DateTimeException e) {
       return Optional.empty();
     }

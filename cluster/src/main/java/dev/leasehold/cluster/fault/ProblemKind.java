@@ -319,7 +319,6 @@ public enum ProblemKind {
           RECORD_INCOMPLETE,
           HOST_LOSS_NOT_COVERED,
           HOST_WITHOUT_HA,
-          FAILOVER_FAILS,
           STORAGE_NEARLY_FULL,
           STORAGE_SLOW,
           NO_ROOM_FOR_LEASES,

@@ -34,6 +34,7 @@ class MutesTest {
     assertThat(isMuted(OFFLINE.with(Field.SINCE, NOW.plusSeconds(20)))).as("on a slower host").isTrue();
     assertThat(isMuted(OFFLINE.with(Field.SINCE, NOW.plusSeconds(90)))).isFalse();
     assertThat(isMuted(OFFLINE.with(Field.HOST, "kvm2"))).isFalse();
+    assertThat(isMuted(OFFLINE.with(Field.HOLDER, "a further guest"))).isFalse();
     assertThat(isMuted(of(ProblemKind.HOST_DRAINED))).isFalse();
   }
 
