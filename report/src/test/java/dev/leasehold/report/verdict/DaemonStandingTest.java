@@ -231,6 +231,7 @@ class DaemonStandingTest {
             ProblemKind.FAILOVER_COMING
                 .problem()
                 .with(Field.HOST, "kvm1")
+                .with(Field.UNTIL, NOW)
                 .because("is unresponsive"));
     HostStanding well = standing(space("disks", Health.WELL, 3));
     assertThat(line(new DaemonStanding(well, List.of(), problems).problems(NOW).getFirst()))
