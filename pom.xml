@@ -58,6 +58,8 @@
     <test.jvmArgs/>
     <!-- Most tests end before the second compiler has paid for its work. -->
     <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
+    <!-- With few carriers, a JVM that runs many hosts at once can deadlock (docs/spec/jvm-notes.md, 3g). -->
+    <test.carriers>-Djdk.virtualThreadScheduler.parallelism=128</test.carriers>
     <!--
       A module whose tests do not get in each other's way says so with test.parallel: its test classes
       run side by side (or, with test.classes=same_thread, only what has @Execution(CONCURRENT)).
@@ -349,7 +351,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>${plugin.surefire.version}</version>
         <configuration>
-          <argLine>${test.nativeAccess} ${test.compiler} -XX:+UseSerialGC --sun-misc-unsafe-memory-access=allow -Dfile.encoding=UTF-8 -Djava.awt.headless=true ${test.jvmArgs}</argLine>
+          <argLine>${test.nativeAccess} ${test.compiler} ${test.carriers} -XX:+UseSerialGC --sun-misc-unsafe-memory-access=allow -Dfile.encoding=UTF-8 -Djava.awt.headless=true ${test.jvmArgs}</argLine>
           <trimStackTrace>false</trimStackTrace>
           <!-- A module prints one line and its failures. All else, such as seeds, is in target/surefire-reports. -->
           <printSummary>false</printSummary>

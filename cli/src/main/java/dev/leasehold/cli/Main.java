@@ -34,6 +34,7 @@ import dev.leasehold.console.args.CommandLines;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.libvirt.RunningGuest;
+import dev.leasehold.linux.VirtualTasks;
 import dev.leasehold.run.OtherWriters;
 import dev.leasehold.run.RunCommand;
 import dev.leasehold.sanlockcommand.SanlockCommand;
@@ -73,6 +74,7 @@ public final class Main {
 
   /** Runs one command and ends the process with its exit code. */
   public static void main(String[] args) {
+    VirtualTasks.ensureEnoughCarriers();
     Terminal terminal = Terminal.ofProcess();
     Program.main(terminal, () -> dispatch(Arrays.asList(args), terminal));
   }

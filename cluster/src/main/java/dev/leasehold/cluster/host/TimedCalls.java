@@ -16,9 +16,9 @@ import java.util.concurrent.TimeoutException;
 
 /**
  * Makes file calls on platform threads, and waits for each only up to a time limit. The JDK's file
- * calls block the carrier thread of a virtual thread, and there are only as many carriers as
- * processors. So the starts of a few guests on storage that hangs would otherwise stop the renewal
- * of every lease. Thread-safe.
+ * calls block the carrier thread of a virtual thread, and there is only a small number of carriers.
+ * So the starts of a few guests on storage that hangs would otherwise stop the renewal of every
+ * lease. Thread-safe.
  */
 public final class TimedCalls implements BoundedCalls {
   /** The most concurrent calls. Each occupies a thread for as long as its storage hangs. */

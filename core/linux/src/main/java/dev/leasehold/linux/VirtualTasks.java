@@ -17,7 +17,7 @@ import java.util.function.UnaryOperator;
 
 /**
  * Tasks as virtual threads. A virtual thread that hangs in a system call keeps its carrier, and
- * there is only one carrier for each processor. So a vital task gets a platform thread instead
+ * there is only a small number of {@link #carriers}. So a vital task gets a platform thread instead
  * (docs/decisions/0090-renewals-have-their-own-threads.md). Thread-safe.
  *
  * <p>Waits are measured by {@link Clock#bootNanos}, so time in which the host is suspended counts
@@ -35,6 +35,24 @@ public record VirtualTasks(
   /** The threads of vital tasks. No task waits for a thread, and idle threads are used again. */
   private static final Executor VITAL =
       Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("leasehold-vital").factory());
+
+  private static final String CARRIERS = "jdk.virtualThreadScheduler.parallelism";
+  private static final int MIN_CARRIERS = 16;
+
+  /** Returns how many virtual threads this JVM runs at the same time. */
+  static int carriers() {
+    return Integer.getInteger(CARRIERS, Runtime.getRuntime().availableProcessors());
+  }
+
+  /**
+   * Gives a host with few processors as many carriers as a larger host has, unless their number is
+   * configured. Java 25 can deadlock when all carriers load classes at once
+   * (docs/spec/jvm-notes.md, 3g). This has no effect after the first virtual thread was created.
+   */
+  public static void ensureEnoughCarriers() {
+    System.getProperties()
+        .putIfAbsent(CARRIERS, Integer.toString(Math.max(MIN_CARRIERS, carriers())));
+  }
 
   /** Creates tasks whose bodies run unwrapped. */
   public VirtualTasks(Clock clock, BiConsumer<String, Throwable> failures) {

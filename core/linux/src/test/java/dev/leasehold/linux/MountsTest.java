@@ -21,7 +21,7 @@ class MountsTest {
   void aSlowTableTakesNoCarrierOfVirtualThreads(@TempDir Path directory) throws Exception {
     Path table = directory.resolve("mountinfo");
     assertThat(new ProcessBuilder("mkfifo", table.toString()).start().waitFor()).isZero();
-    int moreThanCarriers = 2 * Runtime.getRuntime().availableProcessors() + 16;
+    int moreThanCarriers = VirtualTasks.carriers() + 16;
     CountDownLatch begun = new CountDownLatch(moreThanCarriers);
     List<Thread> readers = new ArrayList<>();
     try {
