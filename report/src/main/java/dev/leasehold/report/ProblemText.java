@@ -458,6 +458,7 @@ public final class ProblemText {
   private static String describeLoss(Problem problem) {
     String host = "host " + problem.get(Field.HOST);
     return switch (problem.get(Field.END)) {
+      case "exited" -> "which ran on " + host;
       case "halted" -> "halted on " + host;
       case "crashed" -> "whose QEMU has crashed on " + host;
       case "host_shutdown", "drained" -> "stopped for the maintenance of " + host;

@@ -49,7 +49,7 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     SERVICE,
     /** Keys of the configuration, separated by spaces. */
     SETTINGS,
-    /** The value of a key that is in effect. */
+    /** The value of a key that is in effect, or the number of the guests in {@link #HOLDER}. */
     VALUE,
     /** How a guest has ended, if not with its host: {@code crashed}, for example. */
     END,

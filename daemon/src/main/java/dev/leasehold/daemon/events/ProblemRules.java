@@ -66,6 +66,14 @@ public final class ProblemRules {
     };
   }
 
+  /** Returns the number of guests that have lost their cover; 0 for any other problem. */
+  static int extent(Problem problem) {
+    String number = problem.get(Field.VALUE);
+    return problem.kind() == ProblemKind.HOST_LOSS_NOT_COVERED && !number.isEmpty()
+        ? Integer.parseInt(number)
+        : 0;
+  }
+
   /** Whether this kind is about this host's delta lease. One such problem hides the others. */
   static boolean isOfHostLease(ProblemKind kind) {
     return switch (kind) {

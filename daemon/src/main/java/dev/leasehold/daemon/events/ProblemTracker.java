@@ -87,6 +87,9 @@ public final class ProblemTracker {
     /** A severity above this one is worth a notification. */
     private Severity notified = Severity.NOTICE;
 
+    /** A greater {@linkplain ProblemRules#extent extent} is worth a notification, too. */
+    private int notifiedExtent;
+
     /** The cause that this daemon has last recorded or restated. */
     private Optional<String> cause = Optional.empty();
 
@@ -101,6 +104,10 @@ public final class ProblemTracker {
       this.since = since;
       this.hold = hold;
       this.risenAt = now;
+    }
+
+    boolean isExceededBy(Problem found) {
+      return found.needsAttention() && ProblemRules.extent(found) > notifiedExtent;
     }
 
     /** A producer that could not know may need as long as the grace to find the problem again. */
@@ -244,7 +251,11 @@ public final class ProblemTracker {
       course = new Course(problem, sinceOf(problem), Collections.min(List.of(hold, MAX_HOLD)), now);
       courses.put(key, course);
     }
-    if (problem.needsAttention() && !course.problem.needsAttention()) {
+    if (course.isInherited) {
+      course.notifiedExtent = ProblemRules.extent(problem);
+    }
+    if ((problem.needsAttention() && !course.problem.needsAttention())
+        || (course.isExceededBy(problem) && !course.isExceededBy(course.problem))) {
       course.risenAt = now;
     }
     if (problem.isMuted()) {
@@ -271,7 +282,9 @@ public final class ProblemTracker {
     String budget = problem.kind() + " " + StoreAddress.isStore(ProblemRules.lockspace(problem));
     Map<String, Object> facts = new LinkedHashMap<>();
     facts.put(DaemonEvent.SEVERITY, Facts.text(problem.severity()));
-    if (rank(problem).compareTo(course.notified) > 0 && notifications.take(budget)) {
+    boolean isWorse = rank(problem).compareTo(course.notified) > 0 || course.isExceededBy(problem);
+    if (isWorse && notifications.take(budget)) {
+      course.notifiedExtent = ProblemRules.extent(problem);
       course.notified = problem.severity();
       course.wasNotified = true;
       events.notifier().ifPresent(_ -> facts.put(SENT_TO, "notify_command"));

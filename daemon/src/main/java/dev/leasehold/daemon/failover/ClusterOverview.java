@@ -188,8 +188,12 @@ final class ClusterOverview {
       }
       if (guest.isDown(context.clock().bootNanos(), ports.settings().rebootWait())) {
         Problem down = down(guest.record(), guest.decision().message(ports.daemon()::shown));
-        boolean isHalted = guest.decision().reason() == GuestReason.HALTED;
-        report.addProblem(isHalted ? down.with(Field.END, "halted") : down);
+        report.addProblem(
+            switch (guest.decision().reason()) {
+              case HALTED -> down.with(Field.END, "halted");
+              case CRASH_UNRECORDED -> down.with(Field.END, "exited");
+              default -> down;
+            });
       }
     }
     guests.forEach(report::addGuest);

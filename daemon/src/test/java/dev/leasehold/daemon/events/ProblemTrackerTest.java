@@ -110,6 +110,21 @@ class ProblemTrackerTest implements Clock {
   }
 
   @Test
+  void aFurtherGuestWithoutCoverIsNotifiedIfThatLasts() {
+    Problem one = ProblemKind.HOST_LOSS_NOT_COVERED.problem().with(Field.VALUE, 1);
+    Problem two = one.with(Field.VALUE, 2);
+    poll(100, one);
+    poll(20, two);
+    poll(100, one);
+    assertThat(notified()).hasSize(1);
+    poll(100, two);
+    tracker = newDaemon();
+    poll(100, two);
+    poll(100, one);
+    assertThat(notified()).containsExactly("warning", "warning");
+  }
+
+  @Test
   void aDrainWarnsAfterFourHoursEvenIfTheDaemonIsRestarted() {
     Problem drained = ProblemKind.HOST_DRAINED.problem().with(Field.HOST, "kvm2");
     poll(4 * 3600 - 60, drained);

@@ -3,6 +3,7 @@ package dev.leasehold.ha.control;
 
 import static dev.leasehold.ha.control.GuestReason.CLUSTER_UNREADABLE;
 import static dev.leasehold.ha.control.GuestReason.CRASHED_WITHOUT_HA;
+import static dev.leasehold.ha.control.GuestReason.CRASH_UNRECORDED;
 import static dev.leasehold.ha.control.GuestReason.END_UNRECORDED;
 import static dev.leasehold.ha.control.GuestReason.FORGOTTEN;
 import static dev.leasehold.ha.control.GuestReason.HALTED;
@@ -265,7 +266,8 @@ final class GuestMachine {
     boolean isCauseOpen = ending.cause() == GuestNote.Cause.OPEN;
     boolean isOverdue =
         isCauseOpen && liveness.isGone() && !RestartRules.hasJoinedWithin(CAUSE_OF_END, view);
-    return Decision.of(UNKNOWN, END_UNRECORDED)
+    boolean mayHaveCrashed = isCauseOpen || ending.cause() == GuestNote.Cause.CRASHED;
+    return Decision.of(UNKNOWN, mayHaveCrashed ? CRASH_UNRECORDED : END_UNRECORDED)
         .withAction(isOverdue ? Action.CANCEL_FAILOVER : Action.NONE);
   }
 

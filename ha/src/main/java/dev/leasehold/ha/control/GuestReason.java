@@ -20,6 +20,8 @@ public enum GuestReason {
   CLUSTER_UNREADABLE("this host cannot read the records of guests"),
   NO_RECORD("it has no record that this host can read"),
   END_UNRECORDED("its QEMU has exited, and the cause is not recorded yet"),
+  /** Like {@link #END_UNRECORDED}, for a guest that has crashed, or may have. */
+  CRASH_UNRECORDED("its QEMU has exited, and the cause is not recorded yet"),
   DISKS_RELEASED("it has released its disks, or has run since without a record"),
   AUTOSTART_DUE("its autostart has yet to start it"),
 

@@ -116,7 +116,8 @@ public final class GuestScheduler {
                     .downtime()
                     .filter(it -> it.lost().isPresent() && nanos - it.since() >= planned)
                     .isPresent();
-            case RUNNING, STOPPED, WAITING_FOR_HOST, UNKNOWN, ACTIVE, DELETED -> false;
+            case UNKNOWN -> hasHa && decision.reason() == GuestReason.CRASH_UNRECORDED;
+            case RUNNING, STOPPED, WAITING_FOR_HOST, ACTIVE, DELETED -> false;
           };
     }
   }

@@ -44,8 +44,8 @@ public final class FailoverWarnings {
             .map(choice -> Verdicts.fingerprintOf(choice.guest()))
             .toList();
     Set<Long> overdue = lasting(uncheckedSince, unchecked, nanos);
-    Map<String, String> stranded = stranded(facts, forecast, overdue);
-    Map<String, String> despitePauses =
+    Map<String, List<String>> stranded = stranded(facts, forecast, overdue);
+    Map<String, List<String>> despitePauses =
         facts.withoutPauses().map(it -> stranded(it, new FailoverForecast(it), overdue)).orElse(stranded);
     return stranded.entrySet().stream()
         .map(
@@ -53,7 +53,8 @@ public final class FailoverWarnings {
                 ProblemKind.HOST_LOSS_NOT_COVERED
                     .problem()
                     .with(Field.HOST, host.getKey())
-                    .with(Field.HOLDER, host.getValue())
+                    .with(Field.HOLDER, Placement.listed(host.getValue()))
+                    .with(Field.VALUE, host.getValue().size())
                     .noticeIf(!despitePauses.containsKey(host.getKey())))
         .toList();
   }
@@ -64,7 +65,7 @@ public final class FailoverWarnings {
    *
    * @param overdue the fingerprints of the guests that have been unchecked for too long
    */
-  private static Map<String, String> stranded(
+  private static Map<String, List<String>> stranded(
       FailoverFacts facts, FailoverForecast forecast, Set<Long> overdue) {
     return forecast.choices().stream()
         .filter(choice -> facts.offers().size() > 1 && choice.target().isEmpty())
@@ -76,7 +77,7 @@ public final class FailoverWarnings {
                 TreeMap::new,
                 Collectors.mapping(
                     guest -> guest.guest().name(),
-                    Collectors.collectingAndThen(Collectors.toList(), Placement::listed))));
+                    Collectors.toList())));
   }
 
   /**

@@ -127,7 +127,7 @@ class GuestMachineTest {
     note =
         note.withEnding(
             Optional.of(GuestNote.Ending.unseen("web", RunId.ofPid(42), GuestNote.Cause.OPEN)));
-    assertThat(decide().reason()).isEqualTo(GuestReason.END_UNRECORDED);
+    assertThat(decide().reason()).isEqualTo(GuestReason.CRASH_UNRECORDED);
     assertThat(secondsUntil(Action.CANCEL_FAILOVER)).contains(30);
   }
 
