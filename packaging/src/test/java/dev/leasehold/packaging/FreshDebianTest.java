@@ -297,7 +297,7 @@ class FreshDebianTest {
     host.ok("sed -i 's/^lock_manager.*/lock_manager = \"sanlock\"/' /etc/libvirt/qemu.conf");
     host.ok("systemctl restart libvirtd");
     host.ok(START);
-    host.until("leasehold status --all | grep -q web1");
+    host.until("leasehold status --all | grep -q 'exclusive.*web1'");
     assertThat(host.until("leasehold status --all")).contains("this host        host id 1", "web1");
     host.ok("virsh destroy web1");
     // Without a uuid in its definition it is another guest each time.

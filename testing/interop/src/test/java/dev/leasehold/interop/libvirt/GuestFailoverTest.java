@@ -202,12 +202,7 @@ class GuestFailoverTest {
     assertThat(running(lab, "b")).doesNotContain("asleep");
     lab.startSoon("b", "asleep");
     lab.destroy("b", "asleep");
-    await(
-        () ->
-            lab.leasehold("b", "status")
-                .output()
-                .lines()
-                .noneMatch(line -> line.contains("DOWN") && !line.contains("guest linked")));
+    await(() -> alarms(lab, "b").equals(List.of("guest_down linked")));
 
     lab.destroy("b", "snap");
     // With another time, this definition counts as an administrator's, so host a keeps it.
@@ -386,6 +381,16 @@ class GuestFailoverTest {
 
   private static List<String> running(LibvirtLab lab, String host) {
     return virsh(lab, host, "list --name --state-running").strip().lines().sorted().toList();
+  }
+
+  /** Returns the kind and the guest of each critical problem in the status of a host. */
+  private static List<String> alarms(LibvirtLab lab, String host) {
+    return lab.queryJson(host, "status")
+        .path("problems")
+        .valueStream()
+        .filter(problem -> problem.path("severity").asText().equals("critical"))
+        .map(problem -> problem.path("kind").asText() + " " + problem.path("guest").asText())
+        .toList();
   }
 
   /** For what takes a process to find out. */

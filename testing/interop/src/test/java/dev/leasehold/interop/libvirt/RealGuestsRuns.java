@@ -78,9 +78,9 @@ class RealGuestsRuns {
       secretsAreUnsealed();
       aCdIsEjectedByHand();
       theOldLocalFileIsNotBooted();
-      // The helper is no guest of the cluster; only the table of leases still names its dead lease.
+      // The helper is no guest of the cluster; only the table of other holders still names it.
       assertThat(lab.sh("b", "%1$s guests; %1$s status || true".formatted(lab.leasehold())).lines())
-          .filteredOn(line -> !line.matches("exclusive +1 dead .*"))
+          .filteredOn(line -> !line.matches("laba +\\S+/inspected.raw .*"))
           .noneMatch(line -> line.contains("guestfs") || line.contains("DOWN"));
       assertThat(forecast)
           .contains(
