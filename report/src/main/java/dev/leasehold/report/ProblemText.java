@@ -205,7 +205,8 @@ public final class ProblemText {
               ": ",
               "end one of them now (here: kill -9 %s), then check the disk"
                   .formatted(problem.get(Field.PID)));
-      case GUEST_LACKS_LEASE -> new Words("guest %s lacks a lease: %s".formatted(guest, cause));
+      case GUEST_LACKS_LEASE -> new Words("guest %s lacks a lease: %s".formatted(guest, cause),
+              "do not start it on another host");
       case GUEST_LEASES_LIMITED ->
           new Words(
               "guest %s has its leases only while its CPUs run, because %s"
@@ -230,7 +231,8 @@ public final class ProblemText {
           problem.time(Field.UNTIL).isPresent()
               ? new Words(
                   "%s; this host is reset at %s unless those writes are ruled out before then"
-                      .formatted(lateWrites(problem), time(problem, Field.UNTIL)))
+                      .formatted(lateWrites(problem), time(problem, Field.UNTIL)),
+                  CHECK_STORAGE)
               : new Words(
               lateWrites(problem) + ", also when another host has the lease: there is no watchdog that resets this host in time",
               ". ",
@@ -272,11 +274,13 @@ public final class ProblemText {
       case DEFINITION_NOT_KEPT ->
           new Words(
               "guest %s would not fail over if this host died: its definition cannot be saved in %s: %s"
-                  .formatted(guest, store, cause));
+                  .formatted(guest, store, cause),
+              "once that is fixed, the daemon saves it by itself");
       case RECORD_INCOMPLETE ->
           new Words(
               "guest %s would lose something in a failover or a restart: %s"
-                  .formatted(guest, cause));
+                  .formatted(guest, cause),
+              "if the guest needs that, keep a copy of its definition and its files");
       case GUEST_RECORD_DAMAGED ->
           new Words(
               file + " is refused: " + cause + ". This host does not start its guest by itself",
@@ -293,8 +297,10 @@ public final class ProblemText {
               "run \"leasehold check\" there");
       case HOST_UNFIT ->
           new Words(
-              "host %s can start no guest, so none fails over to it: %s".formatted(host, cause));
-      case FAILOVER_FAILS -> new Words("failover does not work: " + cause);
+              "host %s can start no guest, so none fails over to it: %s".formatted(host, cause),
+              "run \"leasehold check\" there");
+      case FAILOVER_FAILS -> new Words("failover does not work: " + cause,
+              "\"leasehold check\" shows which guests are affected");
       case STORAGE_OUTAGE ->
           new Words(
               "the storage of %s has not answered since %s; guests are kept for now, because %s, but %s"
@@ -332,17 +338,21 @@ public final class ProblemText {
               "the new %s is not in effect, and the daemon still uses %s%s"
                   .formatted(problem.get(Field.SETTINGS), problem.get(Field.VALUE), cause.isEmpty() ? "" : " (" + cause + ")"),
               "to apply it, shut down or move this host's guests, then: systemctl stop leasehold && systemctl start leasehold");
-      case LIBVIRT_SOCKET_LOST -> new Words("no guest can be started: " + cause);
+      case LIBVIRT_SOCKET_LOST -> new Words("no guest can be started: " + cause,
+              "check the directory of that socket, which the daemon keeps trying to create");
       case SERVICE_UNAVAILABLE ->
           new Words(
               "the daemon runs without %s, and tries again: %s"
-                  .formatted(problem.get(Field.SERVICE), cause));
+                  .formatted(problem.get(Field.SERVICE), cause),
+              "once that is fixed, the daemon needs no restart");
       case CONFIGURATION_IGNORED ->
           new Words(
               "the configuration is ignored since %s, and the daemon keeps using the last valid one: %s"
-                  .formatted(since(problem), cause));
+                  .formatted(since(problem), cause),
+              "correct the file, which the daemon then reads by itself");
       case CONFIGURATION_PENDING -> new Words("the configuration is valid again: " + cause);
-      case JOURNAL_UNWRITABLE -> new Words("no other guest can be started: " + cause);
+      case JOURNAL_UNWRITABLE -> new Words("no other guest can be started: " + cause,
+              "check that its file system is writable and has free space");
       case NOTIFY_FAILS ->
           new Words(
               "notify_command has failed (" + cause + "), so alarms may reach nobody",

@@ -151,30 +151,30 @@ public final class WhyCommand extends Subcommand {
       return local.get();
     }
     View view = subject.search(terminal);
-    return Explanation.of(verdictOn(subject, view).and(problemsOf(subject, view)), subject, view);
+    return Explanation.of(verdictOn(subject, view).and(problemsOf(subject.operand(), view.report().problems())), subject, view);
   }
 
   /** Returns the problems of the subject that neither {@link #here} nor {@link #down} tells. */
-  private static List<WhyAnswer> problemsOf(Subject subject, View view) {
-    Optional<Problem> told = hostProblem(subject, view).map(ProblemText.Line::problem);
+  static List<WhyAnswer> problemsOf(String subject, List<Problem> all) {
+    Optional<Problem> told = hostProblem(subject, all).map(ProblemText.Line::problem);
     List<Problem> problems =
-        view.report().problems().stream()
+        all.stream()
             .filter(it -> isAbout(it, subject) && it.kind() != ProblemKind.GUEST_DOWN)
             .filter(it -> told.filter(it::isSameAs).isEmpty())
             .toList();
     return ProblemText.lines(problems).stream().map(WhyAnswer::of).toList();
   }
 
-  private static boolean isAbout(Problem problem, Subject subject) {
-    return problem.get(Field.GUEST).equals(subject.operand())
-        || problem.get(Field.FILE).equals(subject.operand());
+  private static boolean isAbout(Problem problem, String subject) {
+    return problem.get(Field.GUEST).equals(subject)
+        || problem.get(Field.FILE).equals(subject);
   }
 
   /**
    * Returns the most urgent problem of this host. A danger counts even if it is muted, because a
    * mute makes no disk safe to use.
    */
-  private static Optional<ProblemText.Line> hostProblem(Subject subject, View view) {
+  static Optional<ProblemText.Line> hostProblem(String subject, List<Problem> all) {
     Predicate<Problem> counts =
         it ->
             switch (it.kind()) {
@@ -185,12 +185,12 @@ public final class WhyCommand extends Subcommand {
                   it.isDanger()
                       || (it.needsAttention() && !it.kind().isDowntime() && !isAbout(it, subject));
             };
-    return ProblemText.lines(view.report().problems().stream().filter(counts).toList()).stream()
+    return ProblemText.lines(all.stream().filter(counts).toList()).stream()
         .findFirst();
   }
 
   private static WhyAnswer here(Subject subject, View view) {
-    return hostProblem(subject, view)
+    return hostProblem(subject.operand(), view.report().problems())
         .map(WhyAnswer::of)
         .orElseGet(() -> WhyAnswer.ok(view.report().usage().words(), ""));
   }

@@ -21,6 +21,24 @@ class AdviceTest {
   }
 
   @Test
+  void aProblemWhoseCauseIsABareErrorEndsWithItsRemedy() {
+    for (ProblemKind kind :
+        List.of(
+            ProblemKind.GUEST_LACKS_LEASE,
+            ProblemKind.DEFINITION_NOT_KEPT,
+            ProblemKind.RECORD_INCOMPLETE,
+            ProblemKind.HOST_UNFIT,
+            ProblemKind.FAILOVER_FAILS,
+            ProblemKind.LIBVIRT_SOCKET_LOST,
+            ProblemKind.SERVICE_UNAVAILABLE,
+            ProblemKind.CONFIGURATION_IGNORED,
+            ProblemKind.JOURNAL_UNWRITABLE)) {
+      Problem problem = kind.problem().because("I/O error");
+      assertThat(ProblemText.sentence(problem)).endsWith("I/O error; " + ProblemText.remedy(problem));
+    }
+  }
+
+  @Test
   void aDaemonThatMayStillRenewIsNotToBeRestarted() {
     String restart = "systemctl restart leasehold";
     assertThat(remedy(true, 30)).doesNotContain(restart);

@@ -44,6 +44,7 @@ import java.util.Optional;
 import java.util.SequencedSet;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
@@ -68,6 +69,8 @@ public final class EventLog implements LeaseListener {
 
   private final List<SlowQueue<DaemonEvent>> queues = new CopyOnWriteArrayList<>();
   private volatile Optional<Notifier> notifier = Optional.empty();
+  private volatile Optional<SlowQueue<DaemonEvent>> notifications = Optional.empty();
+  private volatile Optional<SlowQueue<DaemonEvent>> marks = Optional.empty();
   private volatile Optional<LeaseManager> engine = Optional.empty();
 
   /**
@@ -96,7 +99,7 @@ public final class EventLog implements LeaseListener {
     return hosts;
   }
 
-  /** Loads the events of the previous daemon, oldest first. Call {@link #notifyBy} before. */
+  /** Loads the events of the previous daemon, oldest first. */
   public void resume(List<DaemonEvent> before) {
     before.forEach(this::remember);
     before.forEach(hosts::resume);
@@ -111,7 +114,26 @@ public final class EventLog implements LeaseListener {
   /** Forwards further events to {@code notify_command}, with a queue of this capacity. */
   public void notifyBy(Notifier sender, int capacity) {
     notifier = Optional.of(sender);
-    handTo(new SlowQueue<>("leasehold-notify", capacity, Notifier::wants, sender));
+    notifications =
+        Optional.of(new SlowQueue<>("leasehold-notify", capacity, Notifier::wants, sender));
+    notifications.ifPresent(this::handTo);
+  }
+
+  /**
+   * Sends the events that earlier daemons have not delivered. Call this after {@link #notifyBy} and
+   * before {@link #resume}.
+   *
+   * @param mark takes each event up to which all are delivered; may block, and delays no alarm
+   */
+  public synchronized void redeliver(List<DaemonEvent> undelivered, Consumer<DaemonEvent> mark) {
+    SlowQueue<DaemonEvent> queue =
+        new SlowQueue<>("leasehold-delivered", 1, _ -> true, (event, _) -> mark.accept(event));
+    marks = Optional.of(queue);
+    notifier.orElseThrow().resume(queue::put);
+    // If the disk has answered late, an old event must not follow a new one of the same subject.
+    undelivered.stream()
+        .filter(old -> last.stream().noneMatch(it -> it.notifies() && it.about().equals(old.about())))
+        .forEach(notifications.orElseThrow()::put);
   }
 
   /** Returns the notifier; empty if the daemon has no {@code notify_command}. */
@@ -122,6 +144,7 @@ public final class EventLog implements LeaseListener {
   /** Waits until all events are delivered, but no longer than {@code limit} for each queue. */
   public void flush(Duration limit) {
     queues.forEach(queue -> queue.flush(limit));
+    marks.ifPresent(queue -> queue.flush(limit));
   }
 
   /** Listens to the engine from now on, and uses it to name holders in events. */

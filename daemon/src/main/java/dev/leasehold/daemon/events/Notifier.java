@@ -13,6 +13,7 @@ import dev.leasehold.daemon.log.SlowQueue;
 import dev.leasehold.lease.Clock;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -66,6 +67,11 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
   /** The number of earlier events that were not delivered. */
   private int undelivered;
 
+  private volatile Consumer<DaemonEvent> caughtUp = _ -> {};
+
+  /** Until this time, no event is given up for its age. */
+  private volatile Instant keepsAllUntil = Instant.MIN;
+
   private Duration pause = FIRST_PAUSE;
   private volatile Optional<Problem> problem = Optional.empty();
 
@@ -81,6 +87,16 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
     this.host = host;
     this.clock = clock;
     this.warning = warning;
+  }
+
+  /**
+   * Prepares for the events of earlier daemons, which are retried however long the host was off.
+   *
+   * @param listener takes the newest event whenever a delivery leaves none unsent; must not block
+   */
+  void resume(Consumer<DaemonEvent> listener) {
+    caughtUp = listener;
+    keepsAllUntil = clock.wallTime().plus(RETRY_PERIOD);
   }
 
   /**
@@ -130,7 +146,8 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
             .thenComparing(it -> isError(it.getFirst()))
             .thenComparing(it -> it.getLast().at());
     for (List<DaemonEvent> events : unsent.values().stream().sorted(byImportance).toList()) {
-      if (unsent.size() > MAX_UNSENT || age(events.getLast()).compareTo(RETRY_PERIOD) > 0) {
+      boolean isOld = age(events.getLast()).compareTo(RETRY_PERIOD) > 0;
+      if (unsent.size() > MAX_UNSENT || (isOld && clock.wallTime().isAfter(keepsAllUntil))) {
         undelivered += events.size();
         unsent.remove(events.getLast().about());
       }
@@ -147,6 +164,9 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
       }
       events.removeFirst();
       undelivered = 0;
+    }
+    if (unsent.isEmpty()) {
+      newest.ifPresent(caughtUp);
     }
     return true;
   }

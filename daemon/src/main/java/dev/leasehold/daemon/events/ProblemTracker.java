@@ -57,9 +57,6 @@ public final class ProblemTracker {
   /** {@code leasehold setup} starts the daemon, and is over within this time. */
   private static final Duration SETUP = Duration.ofMinutes(5);
 
-  /** The fact of a beginning that was passed to {@code notify_command}. */
-  private static final String SENT_TO = "sent_to";
-
   private final long startedAt;
   private final EventLog events;
   private final Clock clock;
@@ -132,20 +129,16 @@ public final class ProblemTracker {
     return mutes;
   }
 
-  /** Continues the problems that earlier daemons have left open. The events are oldest first. A problem is notified anew only if {@code notify_command} was missing or failing. */
+  /** Continues the problems that earlier daemons have left open. The events are oldest first. */
   synchronized void resume(List<DaemonEvent> before) {
-    List<DaemonEvent> open = DaemonEvent.unresolved(before);
-    boolean wasFailing = open.stream().anyMatch(it -> it.is(ProblemKind.NOTIFY_FAILS));
-    for (DaemonEvent event : open) {
+    for (DaemonEvent event : DaemonEvent.unresolved(before)) {
       Optional<Problem> problem = Facts.problem(event);
       if (problem.isPresent()) {
         Course course = follow(problem.get());
         course.isInherited = true;
         course.isRecorded = true;
         course.wasNotified = event.notifies();
-        boolean isOwed =
-            events.notifier().isPresent() && (wasFailing || event.fact(SENT_TO).isEmpty());
-        course.notified = event.notifies() && !isOwed ? problem.get().severity() : Severity.NOTICE;
+        course.notified = event.notifies() ? problem.get().severity() : Severity.NOTICE;
       }
     }
   }
@@ -177,7 +170,7 @@ public final class ProblemTracker {
   }
 
   /** Whether the beginning of this problem was recorded, and its end was not. */
-  synchronized boolean isOpen(Problem problem) {
+  public synchronized boolean isOpen(Problem problem) {
     return current(problem).filter(course -> course.isRecorded).isPresent();
   }
 
@@ -287,7 +280,6 @@ public final class ProblemTracker {
       course.notifiedExtent = ProblemRules.extent(problem);
       course.notified = problem.severity();
       course.wasNotified = true;
-      events.notifier().ifPresent(_ -> facts.put(SENT_TO, "notify_command"));
       record(problem.kind().text(), course, facts, message.get() + notifications.note(budget));
     } else if (!course.isRecorded && quietEvents.take(budget)) {
       facts.put(DaemonEvent.QUIET, whyQuiet(problem));

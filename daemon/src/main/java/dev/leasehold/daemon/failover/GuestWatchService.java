@@ -73,7 +73,7 @@ public final class GuestWatchService implements Service, LeaseListener {
         Virsh.ofThisHost(
             config.libvirtUri(), context.environment().runDirectory().resolve("leasehold.libvirt"));
     this.watch = new GuestWatch(libvirt, new ThisHost());
-    this.images = new ImageAlarms(ConfigFiles.RUNNING_GUESTS);
+    this.images = new ImageAlarms(ConfigFiles.RUNNING_GUESTS, context.problems()::isOpen);
   }
 
   /** Returns this host's libvirt. */

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /**
  * Raises an alarm for each image that was removed or replaced under its QEMU on this host, and for
@@ -30,17 +31,24 @@ import java.util.Set;
  */
 final class ImageAlarms {
   private final DirectoryScan<List<RunningGuest>> guests;
+  private final Predicate<Problem> isOpen;
   private volatile List<Problem> problems = List.of();
 
   /** The inode number of each image, as it was when its QEMU was first seen with it. */
   private final Map<Image, Long> inodes = new HashMap<>();
 
-  private record Image(String guest, int pid, String path) {}
+  record Image(String guest, int pid, String path) {
+    Problem named(Problem problem) {
+      return problem.with(Field.GUEST, guest).with(Field.FILE, path);
+    }
+  }
 
   /**
    * @param directory where libvirt keeps the status files of running guests
+   * @param isOpen whether a problem has begun, perhaps under an earlier daemon, and has not ended
    */
-  ImageAlarms(Path directory) {
+  ImageAlarms(Path directory, Predicate<Problem> isOpen) {
+    this.isOpen = isOpen;
     Map<String, StatusFile> files = new HashMap<>();
     this.guests =
         new DirectoryScan<>(directory, () -> RunningGuest.startedWriters(directory, files));
@@ -70,14 +78,18 @@ final class ImageAlarms {
                   isRemoved(image, user)
                       ? Optional.of(ProblemKind.IMAGE_REMOVED.problem())
                       : denial(image, user))
-          .map(it -> it.with(Field.GUEST, image.guest()).with(Field.FILE, image.path()))
+          .map(image::named)
           .ifPresent(found::add);
     }
     return found;
   }
 
-  private boolean isRemoved(Image image, FileCredentials user) {
+  boolean isRemoved(Image image, FileCredentials user) {
     long inode = ImageProbe.inodeOf(image.path(), user);
+    // An earlier daemon has raised the alarm, so the file that has this name now may be another.
+    if (!inodes.containsKey(image) && isOpen.test(image.named(ProblemKind.IMAGE_REMOVED.problem()))) {
+      inodes.put(image, ImageProbe.MISSING);
+    }
     if (inode < 0) {
       // A local file that was never seen may lie in the host's /tmp, which the daemon cannot see.
       return inode == ImageProbe.MISSING

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 
 /**
  * One event of the daemon: something that has happened at one moment, or the beginning, the
- * worsening or the end of a {@link Problem}.
+ * worsening or the end of a {@code Problem}.
  *
  * @param name the text of an {@link EventName} or of a {@link ProblemKind}, or {@link #RESOLVED}.
  *     Other versions of the daemon have written other names, too

@@ -3,7 +3,11 @@ package dev.leasehold.daemon.libvirt;
 
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.store.HistoryArea;
 import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.daemon.files.EventFile;
@@ -14,6 +18,7 @@ import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.report.Report;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
@@ -38,6 +43,7 @@ public final class HistoryPublisher implements Service {
   private final DaemonContext context;
   private final Cluster cluster;
   private final HistoryArea area;
+  private final Failures failures = new Failures();
   private volatile boolean closed;
 
   /** The latest events at the last publication that has succeeded, and the record with them. */
@@ -64,23 +70,19 @@ public final class HistoryPublisher implements Service {
 
   private void follow() {
     List<DaemonEvent> tried = List.of();
-    int failures = 0;
     for (long poll = 0; !closed; poll++) {
       List<DaemonEvent> latest = context.events().last();
-      if (cluster.isHealthy() && (!latest.equals(tried) || poll % POLLS_PER_CHECK == 0)) {
+      if (!cluster.isHealthy()) {
+        failures.suspend();
+      } else if (!latest.equals(tried) || poll % POLLS_PER_CHECK == 0) {
         tried = latest;
         try {
           publish(latest);
-          failures = 0;
+          failures.end();
+        } catch (ClusterKeyException e) {
+          failures.end(); // A key that cannot be used is no fault of the store.
         } catch (IOException | RuntimeException e) {
-          // A single failure is usually the beginning of an outage, which the renewals report.
-          if (++failures == 2) {
-            context
-                .log()
-                .warn(
-                    "other hosts cannot show the events of this host, which cannot publish them in %s: %s"
-                        .formatted(cluster.store().path(), Reason.of(e)));
-          }
+          failures.add(context.clock().bootNanos(), cluster.store().path() + ": " + Reason.of(e));
         }
       }
       // The other polls also wake at multiples of their intervals, so one wake-up serves all.
@@ -124,7 +126,61 @@ public final class HistoryPublisher implements Service {
   }
 
   @Override
+  public void report(Report.Builder report) {
+    failures.problem().ifPresent(report::addProblem);
+  }
+
+  @Override
+  public boolean mayPersist(Problem problem, Report report) {
+    return failures.mayPersist(problem);
+  }
+
+  @Override
   public void close() {
     closed = true;
+  }
+
+  /** Makes a problem of publications that keep failing while the renewals succeed. Thread-safe. */
+  static final class Failures {
+    private static final Duration PATIENCE = Duration.ofMinutes(5);
+    private static final Problem FAILS =
+        ProblemKind.RECORD_FAILS.problem().with(Field.SERVICE, "history");
+
+    private Optional<Long> since = Optional.empty();
+    private Optional<Problem> problem = Optional.empty();
+    private boolean works;
+
+    synchronized void add(long nanos, String reason) {
+      works = false;
+      since = Optional.of(since.orElse(nanos));
+      if (nanos - since.orElseThrow() >= PATIENCE.toNanos()) {
+        String cause = "other hosts cannot show the events of this host, which cannot publish them in ";
+        problem =
+            Optional.of(
+                FAILS
+                    .because(cause + reason)
+                    .with(Field.REMEDY, "check the free space and the permissions there"));
+      }
+    }
+
+    /** Forgets the failures during an outage, which the renewals report. */
+    synchronized void suspend() {
+      since = Optional.empty();
+      problem = Optional.empty();
+    }
+
+    synchronized void end() {
+      suspend();
+      works = true;
+    }
+
+    synchronized Optional<Problem> problem() {
+      return problem;
+    }
+
+    /** Neither an outage nor a restart of the daemon ends the problem. */
+    synchronized boolean mayPersist(Problem open) {
+      return !works && open.isSameAs(FAILS);
+    }
   }
 }

@@ -6,6 +6,7 @@ import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.Notifier;
+import dev.leasehold.daemon.files.DeliveryMark;
 import dev.leasehold.daemon.files.EventFile;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.daemon.log.SlowQueue;
@@ -41,7 +42,7 @@ public record EventSetup(Settings settings, DaemonLog log) {
           settings.options().text(DaemonOption.OUR_HOST_NAME).orElseGet(HostName::current);
       events.notifyBy(new Notifier(command.get(), host, clock, log::warn), MAX_EVENTS);
     }
-    CompletableFuture<EventFile> book = Threads.supply("leasehold-own-disk", this::openEventFile);
+    CompletableFuture<EventFile> book = Threads.supply("leasehold-own-disk", () -> openFiles(events));
     try {
       events.resume(book.get(DISK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS).events());
     } catch (TimeoutException e) {
@@ -61,7 +62,7 @@ public record EventSetup(Settings settings, DaemonLog log) {
     return events;
   }
 
-  private EventFile openEventFile() {
+  private EventFile openFiles(EventLog events) {
     Environment environment = settings.environment();
     Path directory = environment.events().getParent();
     if (directory != null && !directory.equals(environment.runDirectory())) {
@@ -72,6 +73,11 @@ public record EventSetup(Settings settings, DaemonLog log) {
         log.warn("events are not kept: " + FailureMessages.describe(e));
       }
     }
-    return new EventFile(environment.events(), log::warn);
+    EventFile file = new EventFile(environment.events(), log::warn);
+    if (events.notifier().isPresent()) {
+      DeliveryMark mark = new DeliveryMark(environment.events(), log::warn);
+      events.redeliver(mark.resume(file.events()), mark::advanceTo);
+    }
+    return file;
   }
 }

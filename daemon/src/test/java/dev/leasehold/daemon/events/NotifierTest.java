@@ -4,6 +4,7 @@ package dev.leasehold.daemon.events;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.daemon.files.DaemonEvent;
+import dev.leasehold.daemon.files.DeliveryMark;
 import dev.leasehold.linux.LinuxClock;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -53,6 +54,52 @@ class NotifierTest {
   private static DaemonEvent end(String kind) {
     Map<String, Object> facts = Map.of(DaemonEvent.PROBLEM, kind, DaemonEvent.ABOUT, kind);
     return new DaemonEvent(Instant.now(), DaemonEvent.RESOLVED, "LS", facts, "over");
+  }
+
+  /** Starts a daemon that finds these events in its file, and waits for its deliveries. */
+  private void restart(String command, DaemonEvent... before) {
+    EventLog events = new EventLog(new LinuxClock(), (_, _) -> {});
+    events.notifyBy(notifier(command), 10);
+    DeliveryMark mark = new DeliveryMark(dir.resolve("events"), warnings::add);
+    events.redeliver(mark.resume(List.of(before)), mark::advanceTo);
+    events.flush(Duration.ofMinutes(1));
+  }
+
+  private String printEvent() {
+    return "echo $LEASEHOLD_EVENT >>" + dir.resolve("told");
+  }
+
+  @Test
+  void theNextDaemonSendsOnlyWhatWasNotDelivered() throws Exception {
+    DaemonEvent lost = begin("lease_lost", "critical", "lost", 0);
+    DaemonEvent killed = new DaemonEvent(lost.at(), "holder_killed", "LS", Map.of(), "killed");
+    restart(printEvent());
+    restart(printEvent(), lost);
+    restart("false", lost, killed);
+    restart(printEvent(), lost, killed);
+    restart(printEvent(), lost, killed);
+    assertThat(told()).containsExactly("lease_lost", "holder_killed");
+  }
+
+  @Test
+  void aNewCommandIsToldOnlyOfOpenProblemsAndOnlyOnce() throws Exception {
+    DaemonEvent[] before = {begin("a", "warning", "a", 0), begin("b", "warning", "b", 0), end("b")};
+    restart(printEvent(), before);
+    restart(printEvent(), before);
+    assertThat(told()).containsExactly("a");
+  }
+
+  @Test
+  void anAlarmIsSentAfterItsHostWasOffForADay() throws Exception {
+    List<DaemonEvent> marks = new ArrayList<>();
+    Notifier notifier = notifier(printEvent());
+    notifier.resume(marks::add);
+    DaemonEvent lost = begin("lease_lost", "critical", "lost", 24 * 60);
+    notifier.take(lost, 0);
+    assertThat(marks).isEmpty();
+    notifier.take(lost, 0);
+    assertThat(told()).containsExactly("lease_lost");
+    assertThat(marks).containsExactly(lost);
   }
 
   @Test

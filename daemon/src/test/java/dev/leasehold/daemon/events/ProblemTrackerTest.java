@@ -26,7 +26,6 @@ class ProblemTrackerTest implements Clock {
 
   private long seconds;
   private boolean isBlind;
-  private boolean hasCommand;
   private ProblemTracker tracker = newDaemon();
 
   @Override
@@ -51,9 +50,6 @@ class ProblemTrackerTest implements Clock {
   private ProblemTracker newDaemon() {
     EventLog events =
         new EventLog(this, (_, line) -> written.add(DaemonEvent.parse(wallTime(), line).orElseThrow()));
-    if (hasCommand) {
-      events.notifyBy(new Notifier("true", "kvm1", this, _ -> {}), 10);
-    }
     events.resume(written);
     return events.problems();
   }
@@ -190,20 +186,6 @@ class ProblemTrackerTest implements Clock {
     poll(60, muted);
     poll(60, lacksLease("db"));
     assertThat(notified()).containsExactly("critical");
-  }
-
-  @Test
-  void aNewDaemonRepeatsOnlyWhatNoCommandHasDelivered() {
-    tracker.begin(CRITICAL);
-    hasCommand = true;
-    for (int i = 0; i < 2; i++) {
-      tracker = newDaemon();
-      tracker.begin(CRITICAL);
-      assertThat(notified()).hasSize(2);
-    }
-    tracker.begin(ProblemKind.NOTIFY_FAILS.problem());
-    newDaemon().begin(CRITICAL);
-    assertThat(notified()).hasSize(4);
   }
 
   @Test
