@@ -225,7 +225,8 @@ public final class ProblemText {
               "host %s (host id %s) is unresponsive: its heartbeat on the storage has stopped%s"
                   .formatted(host, problem.get(Field.HOST_ID), where(problem)),
               "check that host, and its path to the storage");
-      case FENCE_FAILED -> new Words(cause);
+      case FENCE_FAILED ->
+          new Words(cause, "check that host, and confirm it as fenced only if its power is off");
       case DUPLICATE_UUID -> new Words("guest %s is a copy: %s".formatted(guest, cause));
       case LATE_WRITES ->
           problem.time(Field.UNTIL).isPresent()
@@ -297,8 +298,7 @@ public final class ProblemText {
               "run \"leasehold check\" there");
       case HOST_UNFIT ->
           new Words(
-              "host %s can start no guest, so none fails over to it: %s".formatted(host, cause),
-              "run \"leasehold check\" there");
+              "host %s can start no guest, so none fails over to it: %s".formatted(host, cause));
       case FAILOVER_FAILS -> new Words("failover does not work: " + cause,
               "\"leasehold check\" shows which guests are affected");
       case STORAGE_OUTAGE ->

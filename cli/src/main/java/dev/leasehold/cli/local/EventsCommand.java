@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.local;
 
-import dev.leasehold.cli.local.ClusterHistory.Entry;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -85,8 +84,8 @@ public final class EventsCommand extends Subcommand {
     String self = ClusterHistory.ownName();
     ClusterHistory history = merged(self, path, readShared());
     history.notice().ifPresent(terminal::printError);
-    List<Entry> events = history.entries();
-    List<Entry> wanted = events.stream().filter(it -> !it.event().at().isBefore(since)).toList();
+    List<ClusterHistory.Entry> events = history.entries();
+    List<ClusterHistory.Entry> wanted = events.stream().filter(it -> !it.event().at().isBefore(since)).toList();
     print(wanted, history, terminal);
     if (wanted.isEmpty() && !json) {
       terminal.printError(
@@ -122,12 +121,12 @@ public final class EventsCommand extends Subcommand {
     }
   }
 
-  private void print(List<Entry> entries, ClusterHistory all, Terminal terminal) {
+  private void print(List<ClusterHistory.Entry> entries, ClusterHistory all, Terminal terminal) {
     int width = all.entries().stream().mapToInt(it -> it.host().length()).max().orElse(0);
     entries.forEach(it -> terminal.print((json ? Json.line(it.json()) : line(it, width)) + "\n"));
   }
 
-  private String line(Entry entry, int hostWidth) {
+  private String line(ClusterHistory.Entry entry, int hostWidth) {
     DaemonEvent event = entry.event();
     String host = local ? "" : entry.host() + " ".repeat(hostWidth - entry.host().length() + 2);
     return Printable.line(
@@ -157,7 +156,7 @@ public final class EventsCommand extends Subcommand {
   }
 
   /** Identifies an entry. The time of a gap does not count, because it moves. */
-  private static String keyOf(Entry entry) {
+  private static String keyOf(ClusterHistory.Entry entry) {
     return entry.isGap() ? entry.event().message() : EventFile.line(entry.event());
   }
 

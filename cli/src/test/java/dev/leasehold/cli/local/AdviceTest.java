@@ -27,7 +27,7 @@ class AdviceTest {
             ProblemKind.GUEST_LACKS_LEASE,
             ProblemKind.DEFINITION_NOT_KEPT,
             ProblemKind.RECORD_INCOMPLETE,
-            ProblemKind.HOST_UNFIT,
+            ProblemKind.FENCE_FAILED,
             ProblemKind.FAILOVER_FAILS,
             ProblemKind.LIBVIRT_SOCKET_LOST,
             ProblemKind.SERVICE_UNAVAILABLE,

@@ -304,7 +304,7 @@ public final class HostStatus {
 
   /**
    * Returns the report of a large cluster without those guests of other hosts that need no
-   * attention. Thousands of rows would push the verdict off the screen, and take long to print.
+   * attention. Thousands of rows would push the headline off the screen, and take long to print.
    */
   private Report shortened(Report report) {
     boolean isUnread = store.fault().isPresent();
