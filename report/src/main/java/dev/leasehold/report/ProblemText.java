@@ -338,8 +338,7 @@ public final class ProblemText {
               "the new %s is not in effect, and the daemon still uses %s%s"
                   .formatted(problem.get(Field.SETTINGS), problem.get(Field.VALUE), cause.isEmpty() ? "" : " (" + cause + ")"),
               "to apply it, shut down or move this host's guests, then: systemctl stop leasehold && systemctl start leasehold");
-      case LIBVIRT_SOCKET_LOST -> new Words("no guest can be started: " + cause,
-              "check the directory of that socket, which the daemon keeps trying to create");
+      case LIBVIRT_SOCKET_LOST -> new Words("no guest can be started: " + cause);
       case SERVICE_UNAVAILABLE ->
           new Words(
               "the daemon runs without %s, and tries again: %s"

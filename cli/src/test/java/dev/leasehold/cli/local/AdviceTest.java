@@ -29,7 +29,6 @@ class AdviceTest {
             ProblemKind.RECORD_INCOMPLETE,
             ProblemKind.FENCE_FAILED,
             ProblemKind.FAILOVER_FAILS,
-            ProblemKind.LIBVIRT_SOCKET_LOST,
             ProblemKind.SERVICE_UNAVAILABLE,
             ProblemKind.CONFIGURATION_IGNORED,
             ProblemKind.JOURNAL_UNWRITABLE)) {

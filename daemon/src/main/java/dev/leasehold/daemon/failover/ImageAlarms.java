@@ -75,7 +75,7 @@ final class ImageAlarms {
       FileCredentials.ofProcess(image.pid())
           .flatMap(
               user ->
-                  isRemoved(image, user)
+                  isRemoved(image, ImageProbe.inodeOf(image.path(), user))
                       ? Optional.of(ProblemKind.IMAGE_REMOVED.problem())
                       : denial(image, user))
           .map(image::named)
@@ -84,8 +84,8 @@ final class ImageAlarms {
     return found;
   }
 
-  boolean isRemoved(Image image, FileCredentials user) {
-    long inode = ImageProbe.inodeOf(image.path(), user);
+  /** Judges an image by the present result of {@link ImageProbe#inodeOf}. */
+  boolean isRemoved(Image image, long inode) {
     // An earlier daemon has raised the alarm, so the file that has this name now may be another.
     if (!inodes.containsKey(image) && isOpen.test(image.named(ProblemKind.IMAGE_REMOVED.problem()))) {
       inodes.put(image, ImageProbe.MISSING);
