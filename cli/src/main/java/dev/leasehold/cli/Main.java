@@ -83,7 +83,14 @@ public final class Main {
   private static SequencedMap<String, List<Subcommand>> groups() {
     SequencedMap<String, List<Subcommand>> groups = new LinkedHashMap<>();
     groups.put("Guests", List.of(new GuestsCommand(), new HaCommand(), new WhyCommand()));
-    groups.put("Monitoring", List.of(new StatusCommand(), new CheckCommand(), new EventsCommand(), new MuteCommand(), new TestNotifyCommand()));
+    groups.put(
+        "Monitoring",
+        List.of(
+            new StatusCommand(),
+            new CheckCommand(),
+            new EventsCommand(),
+            new MuteCommand(),
+            new TestNotifyCommand()));
     groups.put(
         "Maintenance and fencing",
         List.of(

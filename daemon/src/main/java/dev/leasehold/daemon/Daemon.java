@@ -371,7 +371,10 @@ final class Daemon {
         .filter(_ -> !recovery.watchdog().protects())
         .ifPresent(report::watchdogOff);
     problems.problems().forEach(report::addProblem);
-    recovery.fault().map(ProblemKind.JOURNAL_UNWRITABLE.problem()::because).ifPresent(report::addProblem);
+    recovery
+        .fault()
+        .map(ProblemKind.JOURNAL_UNWRITABLE.problem()::because)
+        .ifPresent(report::addProblem);
     services.all().reversed().forEach(each -> each.report(report));
     return report.build();
   }

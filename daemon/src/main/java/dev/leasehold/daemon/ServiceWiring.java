@@ -87,7 +87,10 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
   /** A daemon that does not read leasehold.conf has its lease store in the default directory. */
   static DaemonView view(DaemonContext context, Settings settings) {
     Path usual = Path.of(new StoreAddress(LeaseholdConfig.DEFAULT_DIRECTORY).lockspacePath());
-    return settings.leases().map(it -> view(context, it)).orElse(new DaemonView(context, usual, ""));
+    return settings
+        .leases()
+        .map(it -> view(context, it))
+        .orElse(new DaemonView(context, usual, ""));
   }
 
   private static DaemonView view(DaemonContext context, Settings.Leases settings) {

@@ -250,7 +250,8 @@ class DiskSafetyTest {
     PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "older", PLAIN);
     kvm1.ok("virsh snapshot-create-as older first --disk-only");
     guest.write(kvm1);
-    kvm1.until("leasehold status --all | grep 'shared.*guest older'"); // The base is a backing file now.
+    kvm1.until(
+        "leasehold status --all | grep 'shared.*guest older'"); // The base is a backing file now.
     HostPair.destroyGuests(kvm1);
 
     // The definition on kvm2 still names the base, on which the newer image depends.

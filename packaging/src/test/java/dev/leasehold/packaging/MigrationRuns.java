@@ -47,7 +47,8 @@ class MigrationRuns {
       change(changes);
       changes.ok("virsh create /mnt/share/web1.xml");
       changes.until("leasehold status --all | grep -q 'guest web1'");
-      assertThat(changes.until("leasehold status --all")).contains("/mnt/share/a.img", "guest web1");
+      assertThat(changes.until("leasehold status --all"))
+          .contains("/mnt/share/a.img", "guest web1");
       theOldNameMeansTheDaemon(changes);
       changes.until("journalctl -u leasehold | grep 'sanlock daemon started'");
       changes.until("journalctl -u leasehold | grep 'sanlock_opts: -w does not count'");

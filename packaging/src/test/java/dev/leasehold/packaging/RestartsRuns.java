@@ -90,7 +90,8 @@ class RestartsRuns {
           "exec sanlock client command -r " + lease + " -c /bin/sleep 9999",
           test.resolve("client"));
       home.until("pgrep -x sleep"); // the client has been told that it has the lease
-      home.until("leasehold status --all | grep 'guest web1'"); // and who has the disk is noted down
+      home.until(
+          "leasehold status --all | grep 'guest web1'"); // and who has the disk is noted down
       String guest = home.ok("pidof qemu-system-x86_64");
       Path tries = test.resolve("tries");
       Process thief =

@@ -21,10 +21,13 @@ public final class ProblemText {
   /** The label of a line that says that guests are in danger, or that none can be started. */
   public static final String NOT_PROTECTED = "NOT PROTECTED: ";
 
-  /** The remedy for a daemon that does not answer. On a starved host, its successor comes too late. */
+  /**
+   * The remedy for a daemon that does not answer. On a starved host, its successor comes too late.
+   */
   public static final String SPARE_SLOW_DAEMON =
       "check its log (journalctl -u leasehold) and the load of this host; do not restart it on an"
-          + " overloaded host, because it may still renew the leases, and its successor may be too late";
+          + " overloaded host, because it may still renew the leases, and its successor may be too"
+          + " late";
 
   private static final String UNKNOWN_TIME = "an unknown time";
 
@@ -152,7 +155,8 @@ public final class ProblemText {
               "STORAGE SPLIT: host %s has renewed its lease in %s, but this host does not see that: the two write to different replicas. Guests keep running, but none is started and no host is fenced"
                   .formatted(host, store),
               ". ",
-              "Do not resynchronize the storage or fence that host yet, because either discards the writes of one host; follow storage_split in the runbook");
+              "Do not resynchronize the storage or fence that host yet, because either discards the"
+                  + " writes of one host; follow storage_split in the runbook");
       case RESET_COMING ->
           new Words(
               "THIS HOST IS RESET at %s at the latest, and nothing can stop that"
@@ -161,10 +165,8 @@ public final class ProblemText {
               "move its guests to another host");
       case LEASE_LOST -> new Words(lost(problem) + cause + where(problem), CHECK_STORAGE);
       case LEASE_AT_RISK, RENEWAL_FAILED ->
-          new Words(
-              "AT RISK: " + cause + where(problem),
-              CHECK_STORAGE);
-      case JOIN_FAILED -> 
+          new Words("AT RISK: " + cause + where(problem), CHECK_STORAGE);
+      case JOIN_FAILED ->
           new Words(
               (problem.isAlarming() ? "no guest" : "no other guest")
                   + " can be started: "
@@ -173,21 +175,23 @@ public final class ProblemText {
       case STORE_MISSING ->
           new Words(
               "no guest can be started: " + cause + where(problem),
-              "mount the directory again; if its files are lost, end all guests that have leases there, on all hosts");
+              "mount the directory again; if its files are lost, end all guests that have leases"
+                  + " there, on all hosts");
       case STORAGE_SLOW ->
           new Words(
-              "the storage is slow: a read takes more than a few seconds",
-              "check the storage");
+              "the storage is slow: a read takes more than a few seconds", "check the storage");
       case NO_WATCHDOG ->
           new Words(
-              "NO WATCHDOG resets this host if its storage fails and a guest hangs, which may then write over another host's data",
+              "NO WATCHDOG resets this host if its storage fails and a guest hangs, which may then"
+                  + " write over another host's data",
               "load a driver: modprobe softdog");
       case GUEST_WITHOUT_LEASES -> withoutLeases(List.of(problem));
       case DISK_WITHOUT_LEASE ->
           new Words(
               "guest %s writes to the disk behind %s, which can have no lease, because nothing says which storage it is"
                   .formatted(guest, cause),
-              "if no other host reaches that storage, add that path to local_directories in leasehold.conf, and otherwise give the guest a <lease> element");
+              "if no other host reaches that storage, add that path to local_directories in"
+                  + " leasehold.conf, and otherwise give the guest a <lease> element");
       case HOST_UNPROTECTED ->
           new Words(
               "libvirt on host %s starts guests without leases, even guests that run on other hosts"
@@ -205,12 +209,13 @@ public final class ProblemText {
               ": ",
               "end one of them now (here: kill -9 %s), then check the disk"
                   .formatted(problem.get(Field.PID)));
-      case GUEST_LACKS_LEASE -> new Words("guest %s lacks a lease: %s".formatted(guest, cause),
+      case GUEST_LACKS_LEASE ->
+          new Words(
+              "guest %s lacks a lease: %s".formatted(guest, cause),
               "do not start it on another host");
       case GUEST_LEASES_LIMITED ->
           new Words(
-              "guest %s has its leases only while its CPUs run, because %s"
-                  .formatted(guest, cause),
+              "guest %s has its leases only while its CPUs run, because %s".formatted(guest, cause),
               "do not start it on another host while it has a process here");
       case HOLDER_STUCK ->
           new Words(
@@ -219,7 +224,8 @@ public final class ProblemText {
       case HOST_ID_CONFLICT ->
           new Words(
               "the record of this host's id was overwritten" + where(problem),
-              "check that no two hosts have the same host id, and that nobody has initialized the lockspace");
+              "check that no two hosts have the same host id, and that nobody has initialized the"
+                  + " lockspace");
       case HOST_SILENT ->
           new Words(
               "host %s (host id %s) is unresponsive: its heartbeat on the storage has stopped%s"
@@ -235,12 +241,13 @@ public final class ProblemText {
                       .formatted(lateWrites(problem), time(problem, Field.UNTIL)),
                   CHECK_STORAGE)
               : new Words(
-              lateWrites(problem) + ", also when another host has the lease: there is no watchdog that resets this host in time",
-              ". ",
-              "Power it off before its guests are started elsewhere");
+                  lateWrites(problem)
+                      + ", also when another host has the lease: there is no watchdog that resets"
+                      + " this host in time",
+                  ". ",
+                  "Power it off before its guests are started elsewhere");
       case GUEST_DOWN ->
-          new Words(
-              "guest %s, %s, is DOWN: %s".formatted(guest, describeLoss(problem), cause));
+          new Words("guest %s, %s, is DOWN: %s".formatted(guest, describeLoss(problem), cause));
       case GUEST_HALTED -> new Words("guest %s is halted, because %s".formatted(guest, cause));
       case IMAGE_DENIED ->
           new Words(
@@ -260,9 +267,7 @@ public final class ProblemText {
       case FAILOVER_COMING -> failoverComing(problem);
       case FENCING_NEEDED, GUESTS_DOWN -> new Words("host " + host + " " + cause);
       case NO_FAILOVER ->
-          new Words(
-              "host " + host + " " + cause,
-              "\"leasehold why GUEST\" says what to do");
+          new Words("host " + host + " " + cause, "\"leasehold why GUEST\" says what to do");
       case HOST_DRAINED ->
           new Words(
               "host %s is drained, and takes no guests".formatted(host),
@@ -270,7 +275,9 @@ public final class ProblemText {
       case HOST_OFFLINE ->
           new Words(
               "host %s is offline since %s"
-                  .formatted(host, problem.time(Field.SINCE).map(ClockTime::withDate).orElse(UNKNOWN_TIME)),
+                  .formatted(
+                      host,
+                      problem.time(Field.SINCE).map(ClockTime::withDate).orElse(UNKNOWN_TIME)),
               "bring it back, or if it is gone for good: leasehold retire " + ShellWord.of(host));
       case DEFINITION_NOT_KEPT ->
           new Words(
@@ -285,7 +292,8 @@ public final class ProblemText {
       case GUEST_RECORD_DAMAGED ->
           new Words(
               file + " is refused: " + cause + ". This host does not start its guest by itself",
-              "start it by hand, or move the file out of the store; keep it, because it may have the only copy of UEFI variables or TPM state");
+              "start it by hand, or move the file out of the store; keep it, because it may have"
+                  + " the only copy of UEFI variables or TPM state");
       case HOST_LOSS_NOT_COVERED ->
           new Words(
               "if host %s died now, these HA guests would not fail over: %s"
@@ -299,7 +307,9 @@ public final class ProblemText {
       case HOST_UNFIT ->
           new Words(
               "host %s can start no guest, so none fails over to it: %s".formatted(host, cause));
-      case FAILOVER_FAILS -> new Words("failover does not work: " + cause,
+      case FAILOVER_FAILS ->
+          new Words(
+              "failover does not work: " + cause,
               "\"leasehold check\" shows which guests are affected");
       case STORAGE_OUTAGE ->
           new Words(
@@ -318,17 +328,24 @@ public final class ProblemText {
       case OUTAGE_NOT_SURVIVED ->
           new Words(
               host.isEmpty()
-                  ? "an outage of the storage of %s would stop the guests: %s".formatted(store, cause)
+                  ? "an outage of the storage of %s would stop the guests: %s"
+                      .formatted(store, cause)
                   : "a split of the storage of %s may go undetected: %s".formatted(store, cause));
       case STORE_NOT_SHARED ->
           new Words(
               cause,
-              "set disk_lease_dir in leasehold.conf to a directory that all hosts share, or to another one if this host is alone");
+              "set disk_lease_dir in leasehold.conf to a directory that all hosts share, or to"
+                  + " another one if this host is alone");
       case LEASES_HIDDEN ->
           new Words(
               cause + ", but guest " + guest + " has a disk on storage that hosts share",
               "set disk_lease_dir in leasehold.conf to a directory there, the same on all hosts");
-      case LIBVIRT_UNPROTECTED, LIBVIRT_DENIED, STORAGE_UNSUITABLE, NO_ROOM_FOR_LEASES, SETUP_FLAW -> new Words(cause);
+      case LIBVIRT_UNPROTECTED,
+          LIBVIRT_DENIED,
+          STORAGE_UNSUITABLE,
+          NO_ROOM_FOR_LEASES,
+          SETUP_FLAW ->
+          new Words(cause);
       case SETTINGS_PENDING ->
           new Words(
               "the cluster's %s has changed; %s"
@@ -336,8 +353,12 @@ public final class ProblemText {
       case SETTING_NOT_APPLIED ->
           new Words(
               "the new %s is not in effect, and the daemon still uses %s%s"
-                  .formatted(problem.get(Field.SETTINGS), problem.get(Field.VALUE), cause.isEmpty() ? "" : " (" + cause + ")"),
-              "to apply it, shut down or move this host's guests, then: systemctl stop leasehold && systemctl start leasehold");
+                  .formatted(
+                      problem.get(Field.SETTINGS),
+                      problem.get(Field.VALUE),
+                      cause.isEmpty() ? "" : " (" + cause + ")"),
+              "to apply it, shut down or move this host's guests, then: systemctl stop leasehold &&"
+                  + " systemctl start leasehold");
       case LIBVIRT_SOCKET_LOST -> new Words("no guest can be started: " + cause);
       case SERVICE_UNAVAILABLE ->
           new Words(
@@ -350,7 +371,9 @@ public final class ProblemText {
                   .formatted(since(problem), cause),
               "correct the file, which the daemon then reads by itself");
       case CONFIGURATION_PENDING -> new Words("the configuration is valid again: " + cause);
-      case JOURNAL_UNWRITABLE -> new Words("no other guest can be started: " + cause,
+      case JOURNAL_UNWRITABLE ->
+          new Words(
+              "no other guest can be started: " + cause,
               "check that its file system is writable and has free space");
       case NOTIFY_FAILS ->
           new Words(
@@ -376,12 +399,13 @@ public final class ProblemText {
               (problem.isAlarming() ? "LOST: " : "AT RISK: ") + cause,
               "check the storage, and whether that process is stopped");
       case GUESTS_STOPPED, ADDITIONAL_STORES, RECORD_FAILS, FOREIGN_FILES, JOURNAL_LOST, OTHER ->
-          new Words(
-              cause);
+          new Words(cause);
     };
   }
 
-  /** Gives both bounds, because the later one holds only while the other hosts renew their promises. */
+  /**
+   * Gives both bounds, because the later one holds only while the other hosts renew their promises.
+   */
   private static String stopTimes(Problem problem) {
     String latest = "are stopped at " + time(problem, Field.UNTIL) + " at the latest";
     if (problem.get(Field.EARLIEST).equals(problem.get(Field.UNTIL))) {

@@ -89,7 +89,11 @@ public final class MuteCommand extends Subcommand {
 
   private void requireMutableKind() throws UsageException {
     List<String> kinds =
-        Stream.of(ProblemKind.values()).filter(ProblemKind::canBeMuted).map(ProblemKind::text).sorted().toList();
+        Stream.of(ProblemKind.values())
+            .filter(ProblemKind::canBeMuted)
+            .map(ProblemKind::text)
+            .sorted()
+            .toList();
     if (!kinds.contains(givenKind)) {
       throw new UsageException(
           "\"%s\" cannot be muted. Only these kinds can, because they never mean a second writer on a disk: %s"
@@ -119,7 +123,9 @@ public final class MuteCommand extends Subcommand {
     }
     ClusterSettings _ = sealed.change(before, before.withMutes(mutes), now);
     return name
-        + (end ? " is no longer muted.\n" : " is muted on all hosts, until it ends or gets worse.\n");
+        + (end
+            ? " is no longer muted.\n"
+            : " is muted on all hosts, until it ends or gets worse.\n");
   }
 
   /** Returns the mutes after this command, given the problems of this host. */
@@ -133,9 +139,11 @@ public final class MuteCommand extends Subcommand {
     mutes.removeIf(it -> it.kind() == mute.kind() && it.subject().equals(mute.subject()));
     // A mute that is unused here may still be in use on another host, so it goes only for room.
     List<Mute> unused =
-        new ArrayList<>(mutes.stream().filter(it -> problems.stream().noneMatch(it::isOf)).toList());
+        new ArrayList<>(
+            mutes.stream().filter(it -> problems.stream().noneMatch(it::isOf)).toList());
     mutes.add(mute);
-    while (ClusterSettings.KIND.encode(ClusterSettings.NONE.withMutes(mutes).fields()).length > MAX_BYTES) {
+    while (ClusterSettings.KIND.encode(ClusterSettings.NONE.withMutes(mutes).fields()).length
+        > MAX_BYTES) {
       if (unused.isEmpty()) {
         throw new Failure(
             ExitCode.CANNOT_CREATE,

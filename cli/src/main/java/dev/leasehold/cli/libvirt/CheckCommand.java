@@ -142,7 +142,9 @@ public final class CheckCommand extends Subcommand {
           "an outage of the storage of " + outage.store() + " " + OutageText.outlook(outage);
       found.add(
           isFault
-              ? Topic.OUTAGE.warning(ProblemKind.OUTAGE_NOT_SURVIVED, message, "").with(Field.STORE, outage.store())
+              ? Topic.OUTAGE
+                  .warning(ProblemKind.OUTAGE_NOT_SURVIVED, message, "")
+                  .with(Field.STORE, outage.store())
               : Topic.OUTAGE.ok(message));
       // In sanlock's format, a host that has never answered is no fault: it may run sanlock, or the
       // port may be closed on purpose. In Leasehold's format, a failover to it can take minutes
@@ -150,14 +152,16 @@ public final class CheckCommand extends Subcommand {
       Optional<Problem> stopped =
           report.stream()
               .flatMap(it -> it.problemsOf(ProblemKind.OUTAGE_NOT_SURVIVED).stream())
-              .filter(it -> it.get(Field.STORE).equals(outage.store()) && !it.get(Field.HOST).isEmpty())
+              .filter(
+                  it -> it.get(Field.STORE).equals(outage.store()) && !it.get(Field.HOST).isEmpty())
               .findFirst();
       if (outage.note().isPresent()) {
         String note = "in " + outage.store() + ", " + outage.note().get();
         if (stopped.isPresent()) {
           found.add(stopped.get().because(note));
         } else {
-          found.add(outage.hasLeaseholdFormat() ? Topic.OUTAGE.warning(note, "") : Topic.OUTAGE.ok(note));
+          found.add(
+              outage.hasLeaseholdFormat() ? Topic.OUTAGE.warning(note, "") : Topic.OUTAGE.ok(note));
         }
       }
     }

@@ -58,7 +58,9 @@ record CheckLine(Label level, String topic, String words, Optional<String> remed
     boolean endangersDisks =
         switch (problem.topic()) {
           case FAILOVER, OUTAGE, HOST_ID -> false;
-          default -> problem.kind() != ProblemKind.JOIN_FAILED && problem.kind() != ProblemKind.STORE_MISSING;
+          default ->
+              problem.kind() != ProblemKind.JOIN_FAILED
+                  && problem.kind() != ProblemKind.STORE_MISSING;
         };
     return problem.severity() == Severity.CRITICAL && !endangersDisks
         ? problem.withSeverity(Severity.WARNING)
@@ -83,7 +85,8 @@ record CheckLine(Label level, String topic, String words, Optional<String> remed
     List<Problem> parts =
         found.stream().filter(it -> it.kind() == probe.kind() && !it.subject().isEmpty()).toList();
     return (probe.subject().isEmpty() && !parts.isEmpty() ? parts : List.of(probe))
-        .stream().allMatch(part -> ofHost.stream().anyMatch(it -> it.isMuted() && covers(it, part)));
+        .stream()
+            .allMatch(part -> ofHost.stream().anyMatch(it -> it.isMuted() && covers(it, part)));
   }
 
   /** No mute hides a danger to a disk: only {@code --accept} lowers that, and only to a warning. */

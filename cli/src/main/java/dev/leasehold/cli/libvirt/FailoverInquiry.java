@@ -133,8 +133,7 @@ public final class FailoverInquiry {
                 "switch it on for all hosts: leasehold ha on"));
       }
       if (!ClusterKey.exists(ClusterKey.FILE)) {
-        missing.add(
-            Topic.FAILOVER.warning(lead + "it lacks the cluster key", ClusterKey.FETCH));
+        missing.add(Topic.FAILOVER.warning(lead + "it lacks the cluster key", ClusterKey.FETCH));
       } else {
         missing.addAll(
             foreignKeys(GuestStore.of(HostPorts.system(), StateDirectory.path(), leases.path())));
@@ -180,15 +179,15 @@ public final class FailoverInquiry {
       return findings;
     } catch (ClusterKeyException e) {
       return List.of(
-          Topic.FAILOVER.warning(ProblemKind.FAILOVER_FAILS, "failover does not work: " + Reason.of(e), ""));
+          Topic.FAILOVER.warning(
+              ProblemKind.FAILOVER_FAILS, "failover does not work: " + Reason.of(e), ""));
     } catch (IOException e) {
       return List.of(unknown(Reason.of(e), "run this as root, with the lease directory mounted"));
     }
   }
 
   private static CheckResult unknown(String cause, String remedy) {
-    return Topic.FAILOVER.warning(
-        "it is not known which guests would fail over: " + cause, remedy);
+    return Topic.FAILOVER.warning("it is not known which guests would fail over: " + cause, remedy);
   }
 
   /** Names the guests of this host that should have HA, and of which no other host knows. */
@@ -250,9 +249,11 @@ public final class FailoverInquiry {
     String message = "guest " + guest.name() + " on this host would not fail over: ";
     return guest.disks().isEmpty()
         ? Topic.FAILOVER.warning(message + "it has no disk with an exclusive lease", "")
-        : Topic.FAILOVER.warning(
-            ProblemKind.DEFINITION_NOT_KEPT,
-            message + "its definition is not saved in the cluster",
-            "\"leasehold status\" says why").with(Field.GUEST, guest.name());
+        : Topic.FAILOVER
+            .warning(
+                ProblemKind.DEFINITION_NOT_KEPT,
+                message + "its definition is not saved in the cluster",
+                "\"leasehold status\" says why")
+            .with(Field.GUEST, guest.name());
   }
 }

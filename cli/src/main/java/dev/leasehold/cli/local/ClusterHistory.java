@@ -88,7 +88,8 @@ public record ClusterHistory(List<ClusterHistory.Entry> entries, Optional<String
    * Merges this host's events with the parts of all hosts by their times. The events of one host
    * keep their order, also if its clock was set back.
    */
-  static ClusterHistory merge(String self, List<DaemonEvent> own, SharedEvents shared, Instant now) {
+  static ClusterHistory merge(
+      String self, List<DaemonEvent> own, SharedEvents shared, Instant now) {
     Set<DaemonEvent> known = new HashSet<>(own);
     List<Entry> all = own.stream().map(event -> new Entry(self, event)).toList();
     for (SealedHistory.Part part : shared.parts()) {
@@ -136,7 +137,8 @@ public record ClusterHistory(List<ClusterHistory.Entry> entries, Optional<String
     for (Entry entry : entries) {
       DaemonEvent event = entry.event;
       boolean isKilled =
-          event.is(EventName.HOLDER_KILLED) && ("guest " + guest).equals(event.facts().get("holder"));
+          event.is(EventName.HOLDER_KILLED)
+              && ("guest " + guest).equals(event.facts().get("holder"));
       if (isKilled || entry.isGap() || guest.equals(event.facts().get("guest"))) {
         if (isKilled || event.is(EventName.GUEST_CRASHED)) {
           stopped = Optional.of(event.at());
@@ -180,7 +182,8 @@ public record ClusterHistory(List<ClusterHistory.Entry> entries, Optional<String
       return restart;
     }
     long seconds = Duration.between(stopped.orElseThrow(), restart.at()).toSeconds();
-    String message = "about %d s after its last recorded stop, %s".formatted(seconds, restart.message());
+    String message =
+        "about %d s after its last recorded stop, %s".formatted(seconds, restart.message());
     return new DaemonEvent(
         restart.at(), EventName.GUEST_RESTARTED, restart.lockspace(), restart.facts(), message);
   }
@@ -190,7 +193,8 @@ public record ClusterHistory(List<ClusterHistory.Entry> entries, Optional<String
     StringBuilder text = new StringBuilder(entries.isEmpty() ? "" : "\nlast events:\n");
     for (Entry entry : entries) {
       String line =
-          String.join("  ", ClockTime.withDate(entry.event.at()), entry.host, entry.event.message());
+          String.join(
+              "  ", ClockTime.withDate(entry.event.at()), entry.host, entry.event.message());
       text.append(Printable.line(line)).append('\n');
     }
     return text + notice.map(it -> Printable.line(it) + "\n").orElse("");

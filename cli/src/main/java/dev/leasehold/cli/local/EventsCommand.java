@@ -85,7 +85,8 @@ public final class EventsCommand extends Subcommand {
     ClusterHistory history = merged(self, path, readShared());
     history.notice().ifPresent(terminal::printError);
     List<ClusterHistory.Entry> events = history.entries();
-    List<ClusterHistory.Entry> wanted = events.stream().filter(it -> !it.event().at().isBefore(since)).toList();
+    List<ClusterHistory.Entry> wanted =
+        events.stream().filter(it -> !it.event().at().isBefore(since)).toList();
     print(wanted, history, terminal);
     if (wanted.isEmpty() && !json) {
       terminal.printError(

@@ -92,16 +92,15 @@ record HostVerdict(Usage usage, List<Problem> problems) {
           failing(
               ProblemKind.DAEMON_UNREACHABLE,
               mute.why(),
-              mute.isForbidden()
-                  ? "run this as root"
-                  : ProblemText.SPARE_SLOW_DAEMON);
+              mute.isForbidden() ? "run this as root" : ProblemText.SPARE_SLOW_DAEMON);
       case DaemonAnswer.Answered told -> {
         DaemonStanding standing = host.standing(told.facts());
         boolean elsewhere = standing.disks().isElsewhere() && !belongsToDaemon;
         yield elsewhere && (standing.others().isEmpty() || standing.areOthersHealthy(now))
             ? WITHOUT_DAEMON
             : new HostVerdict(
-                standing.usage(), ProblemList.merge(standing.problems(now), ofLibvirt(told.facts())));
+                standing.usage(),
+                ProblemList.merge(standing.problems(now), ofLibvirt(told.facts())));
       }
     };
   }
@@ -124,14 +123,14 @@ record HostVerdict(Usage usage, List<Problem> problems) {
     return Optional.of(
         failing(
             ProblemKind.DAEMON_DOWN,
-            guests.describe("runs", "run")
-                + " without leases, because this host is not set up",
+            guests.describe("runs", "run") + " without leases, because this host is not set up",
             "run \"leasehold setup DIRECTORY\" with a directory that all hosts share"));
   }
 
   /**
    * Returns that libvirt starts guests without leases, or is denied by SELinux. sanlock's daemon
-   * reports neither. A daemon is assumed to serve libvirt only if it has joined the lease directory.
+   * reports neither. A daemon is assumed to serve libvirt only if it has joined the lease
+   * directory.
    */
   private static List<Problem> ofLibvirt(DaemonReport facts) {
     return Stream.of(facts.here().flatMap(_ -> LockSocket.unasked()), LockSocket.denied())

@@ -112,7 +112,8 @@ public final class Reports {
     if (detail == Detail.STATUS || detail == Detail.ALL_LEASES) {
       verdict
           .danger()
-          .ifPresent(it -> terminal.printError(it.labelled() + "\nThe storage is still being read."));
+          .ifPresent(
+              it -> terminal.printError(it.labelled() + "\nThe storage is still being read."));
     }
   }
 

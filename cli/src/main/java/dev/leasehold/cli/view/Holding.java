@@ -184,8 +184,6 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
       return WhyAnswer.critical(message, remedy(host.get(), view));
     }
     String then = host.get().afterDeath(start, view.hosts());
-    return then.equals(start)
-        ? WhyAnswer.ok(message, then)
-        : WhyAnswer.warning(message, then);
+    return then.equals(start) ? WhyAnswer.ok(message, then) : WhyAnswer.warning(message, then);
   }
 }

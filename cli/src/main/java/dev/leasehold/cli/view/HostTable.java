@@ -27,7 +27,8 @@ final class HostTable {
     rows.forEach(
         (host, former) ->
             table.row(
-                host.name() + (view.belongsToDaemon(host) || view.run(host).isPresent() ? " (here)" : ""),
+                host.name()
+                    + (view.belongsToDaemon(host) || view.run(host).isPresent() ? " (here)" : ""),
                 host.stateLabel(),
                 spareMemory(view, host),
                 note(host, former.stream().filter(it -> !rows.containsKey(it)).toList(), now)));

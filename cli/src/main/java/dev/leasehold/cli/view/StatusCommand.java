@@ -104,7 +104,9 @@ public final class StatusCommand extends Subcommand {
     if (!noWait && !isUrgent && watchHosts(view)) {
       view = view.again(detail, LeaseQuery.NOTHING);
     }
-    if (view.store().here().isEmpty() && view.report().problems().stream().allMatch(it -> it.kind() == ProblemKind.STORE_UNREADABLE)) {
+    if (view.store().here().isEmpty()
+        && view.report().problems().stream()
+            .allMatch(it -> it.kind() == ProblemKind.STORE_UNREADABLE)) {
       // This host does not use the directory, so only the error is of interest.
       view.requireNoError();
     }
@@ -162,7 +164,8 @@ public final class StatusCommand extends Subcommand {
   }
 
   private static int notKnown(Terminal terminal, String why) {
-    return printForMonitor(terminal, Headline.Level.UNKNOWN, "NOT KNOWN: " + ProblemText.oneLine(why));
+    return printForMonitor(
+        terminal, Headline.Level.UNKNOWN, "NOT KNOWN: " + ProblemText.oneLine(why));
   }
 
   /**

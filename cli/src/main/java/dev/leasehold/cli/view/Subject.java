@@ -178,8 +178,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
           .map(verdict -> Explanation.ofLocal(verdict, /* isInUse= */ false));
     }
     if (user.get().name().equals(operand)) {
-      WhyAnswer runs =
-          WhyAnswer.ok(guest() + " runs on this host, and has only local disks", "");
+      WhyAnswer runs = WhyAnswer.ok(guest() + " runs on this host, and has only local disks", "");
       return Optional.of(Explanation.ofLocal(runs, /* isInUse= */ true));
     }
     String what = guest.isPresent() ? "a disk of " + guest() : description();
@@ -295,8 +294,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   }
 
   /** A verdict if the guest's definition on this host is older than its last run or its data. */
-  Optional<WhyAnswer> outdated(
-      Optional<GuestRecord> lastRun, List<LeaseLine> leases, Instant now) {
+  Optional<WhyAnswer> outdated(Optional<GuestRecord> lastRun, List<LeaseLine> leases, Instant now) {
     return lastRun
         .flatMap(
             last ->

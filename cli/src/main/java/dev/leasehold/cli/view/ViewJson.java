@@ -101,8 +101,11 @@ final class ViewJson {
       boolean sinceExact) {}
 
   record Why(
-      @JsonUnwrapped WhyAnswer verdict, Optional<Boolean> inUse, List<Lease> leases,
-      List<ClusterHistory.AsJson> history, Optional<String> historyNotice) {}
+      @JsonUnwrapped WhyAnswer verdict,
+      Optional<Boolean> inUse,
+      List<Lease> leases,
+      List<ClusterHistory.AsJson> history,
+      Optional<String> historyNotice) {}
 
   static Status status(View view, boolean all) throws Failure {
     return new Status(
@@ -126,8 +129,12 @@ final class ViewJson {
   }
 
   static Why why(Explanation answer, ClusterHistory history) {
-    return new Why(answer.verdict(), answer.certainUse(), answer.leases(),
-        history.entries().stream().map(ClusterHistory.Entry::json).toList(), history.notice());
+    return new Why(
+        answer.verdict(),
+        answer.certainUse(),
+        answer.leases(),
+        history.entries().stream().map(ClusterHistory.Entry::json).toList(),
+        history.notice());
   }
 
   private static Optional<Instant> readAt(View view) {

@@ -62,7 +62,8 @@ record WhyAnswer(Level level, String words, Optional<String> remedy, List<WhyAns
 
   /** Returns this answer with further lines, which do not change its level. */
   WhyAnswer and(List<WhyAnswer> more) {
-    return new WhyAnswer(level, words, remedy, Stream.concat(also.stream(), more.stream()).toList());
+    return new WhyAnswer(
+        level, words, remedy, Stream.concat(also.stream(), more.stream()).toList());
   }
 
   boolean isOk() {

@@ -151,7 +151,10 @@ public final class WhyCommand extends Subcommand {
       return local.get();
     }
     View view = subject.search(terminal);
-    return Explanation.of(verdictOn(subject, view).and(problemsOf(subject.operand(), view.report().problems())), subject, view);
+    return Explanation.of(
+        verdictOn(subject, view).and(problemsOf(subject.operand(), view.report().problems())),
+        subject,
+        view);
   }
 
   /** Returns the problems of the subject that neither {@link #here} nor {@link #down} tells. */
@@ -166,8 +169,7 @@ public final class WhyCommand extends Subcommand {
   }
 
   private static boolean isAbout(Problem problem, String subject) {
-    return problem.get(Field.GUEST).equals(subject)
-        || problem.get(Field.FILE).equals(subject);
+    return problem.get(Field.GUEST).equals(subject) || problem.get(Field.FILE).equals(subject);
   }
 
   /**
@@ -185,8 +187,7 @@ public final class WhyCommand extends Subcommand {
                   it.isDanger()
                       || (it.needsAttention() && !it.kind().isDowntime() && !isAbout(it, subject));
             };
-    return ProblemText.lines(all.stream().filter(counts).toList()).stream()
-        .findFirst();
+    return ProblemText.lines(all.stream().filter(counts).toList()).stream().findFirst();
   }
 
   private static WhyAnswer here(Subject subject, View view) {
@@ -286,8 +287,8 @@ public final class WhyCommand extends Subcommand {
   }
 
   /** The verdict: the most important reason, followed by the others. */
-  private static WhyAnswer of(
-      Subject subject, List<LeaseLine> leases, boolean isGuest, View view) throws Failure {
+  private static WhyAnswer of(Subject subject, List<LeaseLine> leases, boolean isGuest, View view)
+      throws Failure {
     Instant now = HostPorts.clock().wallTime();
     Optional<WhyAnswer> down = down(subject, view, now);
     Optional<Holding> running =
@@ -338,8 +339,7 @@ public final class WhyCommand extends Subcommand {
           uses(subject, view, it -> it.holder().hostId() != hostId && !it.isUnresponsive()));
       String where = running.get().forDisplay().place(now, ZoneId.systemDefault());
       String state = isPaused(subject.operand(), view) ? " is paused, and has its disks" : " runs";
-      return WhyAnswer.ok(subject.guest() + state + where, "")
-          .and(reasons);
+      return WhyAnswer.ok(subject.guest() + state + where, "").and(reasons);
     }
     if (!view.directory().isDefault() && subject.needsNewLease(leases)) {
       List<Problem> full = new CopyOnWriteArrayList<>();
@@ -384,8 +384,7 @@ public final class WhyCommand extends Subcommand {
   }
 
   /** A verdict for each disk that has or may have a file lock although nobody holds its lease. */
-  private static List<WhyAnswer> foreignLocks(
-      Subject subject, List<LeaseLine> leases, View view) {
+  private static List<WhyAnswer> foreignLocks(Subject subject, List<LeaseLine> leases, View view) {
     List<String> held =
         leases.stream()
             .filter(it -> it.fault().isPresent() || !view.holders(it).isEmpty())
@@ -448,8 +447,7 @@ public final class WhyCommand extends Subcommand {
     }
     return here.isOk() && stopped.isPresent()
         ? stopped.get()
-        : here.and(
-            stopped.stream().map(past -> WhyAnswer.warning(past.words(), "")).toList());
+        : here.and(stopped.stream().map(past -> WhyAnswer.warning(past.words(), "")).toList());
   }
 
   /**

@@ -20,7 +20,10 @@ class MuteCommandTest {
   private static final Instant NOW = Instant.parse("2027-01-02T10:00:00Z");
 
   private static Problem down(int number) {
-    return ProblemKind.GUEST_DOWN.problem().with(Field.GUEST, "web" + number).with(Field.SINCE, NOW);
+    return ProblemKind.GUEST_DOWN
+        .problem()
+        .with(Field.GUEST, "web" + number)
+        .with(Field.SINCE, NOW);
   }
 
   private static Mute mute(int number) {
@@ -37,9 +40,12 @@ class MuteCommandTest {
   @Test
   void theSubjectMayBeLeftOutOnlyIfItIsClear() throws Failure {
     MuteCommand command = command(Optional.empty());
-    assertThat(command.changed(List.of(mute(1), mute(2)), List.of(down(1)), NOW)).containsExactly(mute(2), mute(1));
-    assertThatThrownBy(() -> command.changed(List.of(), List.of(down(1), down(2)), NOW)).hasMessageContainingAll("web1", "web2");
-    assertThatThrownBy(() -> command.changed(List.of(), List.of(), NOW)).hasMessageContaining("no problem guest_down");
+    assertThat(command.changed(List.of(mute(1), mute(2)), List.of(down(1)), NOW))
+        .containsExactly(mute(2), mute(1));
+    assertThatThrownBy(() -> command.changed(List.of(), List.of(down(1), down(2)), NOW))
+        .hasMessageContainingAll("web1", "web2");
+    assertThatThrownBy(() -> command.changed(List.of(), List.of(), NOW))
+        .hasMessageContaining("no problem guest_down");
   }
 
   @Test
@@ -53,7 +59,9 @@ class MuteCommandTest {
   void onlyUnusedMutesMakeRoom() throws Failure {
     MuteCommand command = command(Optional.of("web99"));
     List<Mute> many = IntStream.range(0, 99).mapToObj(MuteCommandTest::mute).toList();
-    assertThat(command.changed(many, List.of(down(0), down(99)), NOW)).contains(mute(0), mute(98), mute(99)).doesNotContain(mute(1));
+    assertThat(command.changed(many, List.of(down(0), down(99)), NOW))
+        .contains(mute(0), mute(98), mute(99))
+        .doesNotContain(mute(1));
     List<Problem> all = IntStream.range(0, 100).mapToObj(MuteCommandTest::down).toList();
     assertThatThrownBy(() -> command.changed(many, all, NOW)).hasMessageContaining("no room");
   }

@@ -23,7 +23,9 @@ class CheckLineTest {
   }
 
   private static Problem uncovered(String host) {
-    return Topic.FAILOVER.warning(ProblemKind.HOST_LOSS_NOT_COVERED, "no room", "").with(Field.HOST, host);
+    return Topic.FAILOVER
+        .warning(ProblemKind.HOST_LOSS_NOT_COVERED, "no room", "")
+        .with(Field.HOST, host);
   }
 
   private static Problem muted(Problem problem) {
@@ -38,8 +40,10 @@ class CheckLineTest {
 
   @Test
   void anAcceptedLocalStoreIsOneWarningEvenIfItExposesAGuest() {
-    Problem known = ProblemKind.LEASES_HIDDEN.problem().with(Field.GUEST, "web").with(Field.STORE, "/l");
-    Problem probe = Topic.SHARED.unsafe(ProblemKind.STORE_NOT_SHARED, "local", "").with(Field.STORE, "/l");
+    Problem known =
+        ProblemKind.LEASES_HIDDEN.problem().with(Field.GUEST, "web").with(Field.STORE, "/l");
+    Problem probe =
+        Topic.SHARED.unsafe(ProblemKind.STORE_NOT_SHARED, "local", "").with(Field.STORE, "/l");
     assertThat(CheckLine.of(List.of(known), List.of(probe), Set.of(Topic.SHARED)))
         .map(CheckLine::text)
         .containsExactly("warning  shared: local (accepted)\n");
@@ -48,7 +52,8 @@ class CheckLineTest {
   @Test
   void aSummaryIsMutedOnlyWithAllItsParts() {
     List<Problem> known = List.of(muted(uncovered("a")));
-    assertThat(labels(known, uncovered(""), uncovered("a"))).containsExactly(Label.NOTICE, Label.NOTICE);
+    assertThat(labels(known, uncovered(""), uncovered("a")))
+        .containsExactly(Label.NOTICE, Label.NOTICE);
     assertThat(labels(known, uncovered(""), uncovered("a"), uncovered("b")))
         .containsExactly(Label.WARNING, Label.NOTICE, Label.WARNING);
   }
@@ -57,15 +62,21 @@ class CheckLineTest {
   void neitherAMuteNorAMilderProbeHidesADanger() {
     Problem unsafe = Topic.WATCHDOG.unsafe(ProblemKind.NO_WATCHDOG, "none", "");
     assertThat(labels(List.of(muted(unsafe)), unsafe)).containsExactly(Label.UNSAFE);
-    assertThat(labels(List.of(unsafe), unsafe.withSeverity(Severity.WARNING))).contains(Label.UNSAFE);
+    assertThat(labels(List.of(unsafe), unsafe.withSeverity(Severity.WARNING)))
+        .contains(Label.UNSAFE);
   }
 
   @Test
   void downtimeIsAWarningButAComingResetIsUnsafe() {
     List<Problem> known =
-        Stream.of(ProblemKind.RESET_COMING, ProblemKind.GUEST_DOWN, ProblemKind.JOIN_FAILED, ProblemKind.NOT_READY)
+        Stream.of(
+                ProblemKind.RESET_COMING,
+                ProblemKind.GUEST_DOWN,
+                ProblemKind.JOIN_FAILED,
+                ProblemKind.NOT_READY)
             .map(ProblemKind::problem)
             .toList();
-    assertThat(labels(known)).containsExactly(Label.UNSAFE, Label.WARNING, Label.WARNING, Label.NOTICE);
+    assertThat(labels(known))
+        .containsExactly(Label.UNSAFE, Label.WARNING, Label.WARNING, Label.NOTICE);
   }
 }

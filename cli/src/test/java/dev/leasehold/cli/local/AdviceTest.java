@@ -17,7 +17,9 @@ class AdviceTest {
   private static final Instant NOW = Instant.parse("2026-06-01T12:10:00Z");
 
   private static String remedy(boolean mayRenew, int secondsLeft) {
-    return new LocalHost.Abandoned(true, mayRenew, new HolderNames(), NOW.plusSeconds(secondsLeft), true).remedy(NOW);
+    return new LocalHost.Abandoned(
+            true, mayRenew, new HolderNames(), NOW.plusSeconds(secondsLeft), true)
+        .remedy(NOW);
   }
 
   @Test
@@ -33,7 +35,8 @@ class AdviceTest {
             ProblemKind.CONFIGURATION_IGNORED,
             ProblemKind.JOURNAL_UNWRITABLE)) {
       Problem problem = kind.problem().because("I/O error");
-      assertThat(ProblemText.sentence(problem)).endsWith("I/O error; " + ProblemText.remedy(problem));
+      assertThat(ProblemText.sentence(problem))
+          .endsWith("I/O error; " + ProblemText.remedy(problem));
     }
   }
 
@@ -41,7 +44,8 @@ class AdviceTest {
   void aDaemonThatMayStillRenewIsNotToBeRestarted() {
     String restart = "systemctl restart leasehold";
     assertThat(remedy(true, 30)).doesNotContain(restart);
-    assertThat(ProblemText.remedy(ProblemKind.REPORT_UNAVAILABLE.problem())).doesNotContain(restart);
+    assertThat(ProblemText.remedy(ProblemKind.REPORT_UNAVAILABLE.problem()))
+        .doesNotContain(restart);
     assertThat(remedy(false, 30)).endsWith(restart);
     assertThat(remedy(true, -1)).endsWith(restart);
   }

@@ -130,7 +130,8 @@ class ClusterHistoryTest {
         "kvm2",
         event(10, EventName.HOLDER_KILLED, Map.of("holder", "guest web1"), "killed"),
         event(20, EventName.GUEST_CRASHED, Map.of("guest", "web10"), "another guest"));
-    DaemonEvent restart = event(70, EventName.GUEST_RESTARTED, Map.of("guest", "web1"), "restarted");
+    DaemonEvent restart =
+        event(70, EventName.GUEST_RESTARTED, Map.of("guest", "web1"), "restarted");
     hosts.put("kvm3", true);
 
     assertThat(merged(restart).ofGuest("web1").paragraph())
@@ -154,7 +155,8 @@ class ClusterHistoryTest {
       publish(
           "kvm" + host,
           new DaemonEvent(START.plusSeconds(host), "guest_down", "LS", facts, "down"),
-          new DaemonEvent(START.plusSeconds(60L + host), DaemonEvent.RESOLVED, "LS", facts, "over"));
+          new DaemonEvent(
+              START.plusSeconds(60L + host), DaemonEvent.RESOLVED, "LS", facts, "over"));
     }
 
     assertThat(merged().ofGuest("web1").entries())
@@ -166,7 +168,8 @@ class ClusterHistoryTest {
     return event(second, EventName.GUEST_MOVED, Map.of(), "" + second);
   }
 
-  private static DaemonEvent event(int second, EventName name, Map<String, Object> facts, String message) {
+  private static DaemonEvent event(
+      int second, EventName name, Map<String, Object> facts, String message) {
     return new DaemonEvent(START.plusSeconds(second), name, "LS", facts, message);
   }
 
@@ -191,6 +194,8 @@ class ClusterHistoryTest {
   }
 
   private List<String> shown(DaemonEvent... own) throws IOException {
-    return merged(own).entries().stream().map(it -> it.host() + " " + it.event().message()).toList();
+    return merged(own).entries().stream()
+        .map(it -> it.host() + " " + it.event().message())
+        .toList();
   }
 }

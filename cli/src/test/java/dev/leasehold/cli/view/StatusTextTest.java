@@ -145,8 +145,7 @@ class StatusTextTest {
     for (int i = 0; i < 12; i++) {
       problems.add(ProblemKind.RECORD_FAILS.problem().because("r" + i).with(Field.SINCE, now));
     }
-    Headline headline =
-        Headline.of(new Usage(true, "protected"), problems, Optional.empty());
+    Headline headline = Headline.of(new Usage(true, "protected"), problems, Optional.empty());
     String time = ClockTime.of(now, now);
 
     assertThat(ProblemLines.of(problems, headline, false, now))

@@ -115,7 +115,10 @@ public record ClusterSettings(
       }
       ClusterSettings former = NONE.with(Key.WATCHDOG_FIRE_TIMEOUT, fields.find(BEFORE_FAST));
       return new ClusterSettings(
-          settings.values, former.fireTimeout(), fields.find(SERIAL, Long::parseLong).orElse(0L), List.of());
+          settings.values,
+          former.fireTimeout(),
+          fields.find(SERIAL, Long::parseLong).orElse(0L),
+          List.of());
     } catch (ConfException e) {
       throw new DamagedRecordException(e.message());
     }
@@ -227,7 +230,10 @@ public record ClusterSettings(
       next.put(key, normalized(key, parsed, value.get()));
     }
     return new ClusterSettings(
-        next, key == Key.WATCHDOG_FIRE_TIMEOUT ? OptionalInt.empty() : fireTimeoutBeforeFast, 0, mutes);
+        next,
+        key == Key.WATCHDOG_FIRE_TIMEOUT ? OptionalInt.empty() : fireTimeoutBeforeFast,
+        0,
+        mutes);
   }
 
   /**

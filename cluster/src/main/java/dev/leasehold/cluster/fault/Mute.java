@@ -23,7 +23,12 @@ public record Mute(ProblemKind kind, String subject, Severity severity, int hold
 
   /** Returns the mute of a problem as it is now. */
   public static Mute of(Problem problem, Instant now) {
-    return new Mute(problem.kind(), problem.subject(), problem.severity(), problem.get(Field.HOLDER).hashCode(), now);
+    return new Mute(
+        problem.kind(),
+        problem.subject(),
+        problem.severity(),
+        problem.get(Field.HOLDER).hashCode(),
+        now);
   }
 
   /** Whether a problem is the one that was muted, whatever its severity is now. */
@@ -42,7 +47,8 @@ public record Mute(ProblemKind kind, String subject, Severity severity, int hold
 
   /** Returns the text with which this mute is stored. */
   public String text() {
-    return String.join(" ", kind.name(), severity.name(), Integer.toString(holders), at.toString(), subject);
+    return String.join(
+        " ", kind.name(), severity.name(), Integer.toString(holders), at.toString(), subject);
   }
 
   /** Parses a {@link #text}; empty if it is invalid, or has a kind of a later version. */
@@ -54,7 +60,12 @@ public record Mute(ProblemKind kind, String subject, Severity severity, int hold
     try {
       ProblemKind kind = ProblemKind.valueOf(words[0]);
       return Optional.of(
-          new Mute(kind, words[4], Severity.valueOf(words[1]), Integer.parseInt(words[2]), StoredTime.parse(words[3])));
+          new Mute(
+              kind,
+              words[4],
+              Severity.valueOf(words[1]),
+              Integer.parseInt(words[2]),
+              StoredTime.parse(words[3])));
     } catch (IllegalArgumentException | DateTimeException e) {
       return Optional.empty();
     }

@@ -19,8 +19,8 @@ import java.util.Map;
  *   <li>List it in {@link #canBeMuted}, unless it can mean a second writer.
  * </ol>
  *
- * <p>{@code ProblemRules} says how soon a kind is notified, and whether its end can be found without
- * the lease store.
+ * <p>{@code ProblemRules} says how soon a kind is notified, and whether its end can be found
+ * without the lease store.
  *
  * <p>The terminal, {@code --monitor}, {@code --json}, and the status page then show the problem
  * without further changes. A critical or unknown problem also sets the metric {@code

@@ -92,7 +92,9 @@ record DeviceHistory(CatalogedRecords records, Clock clock) implements HistoryAr
         records.writing(
             device -> {
               int page = cellFor(device, id);
-              device.inCatalogStripe(page, CELL_PAGES).write(cell, () -> requireUsable(device, page));
+              device
+                  .inCatalogStripe(page, CELL_PAGES)
+                  .write(cell, () -> requireUsable(device, page));
               return page;
             });
   }

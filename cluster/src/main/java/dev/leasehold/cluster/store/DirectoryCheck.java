@@ -84,10 +84,12 @@ record DirectoryCheck(
       return Stream.concat(Stream.of(sharing), full(directory).stream()).toList();
     } catch (IOException e) {
       return List.of(
-          Topic.SHARED.unsafe(
-              ProblemKind.STORE_NOT_SHARED,
-              "the file system of " + directory + " cannot be determined: " + Reason.of(e),
-              "check /proc/mounts").with(Field.STORE, directory));
+          Topic.SHARED
+              .unsafe(
+                  ProblemKind.STORE_NOT_SHARED,
+                  "the file system of " + directory + " cannot be determined: " + Reason.of(e),
+                  "check /proc/mounts")
+              .with(Field.STORE, directory));
     }
   }
 
@@ -131,21 +133,25 @@ record DirectoryCheck(
     return switch (sharing) {
       case SHARED -> Topic.SHARED.ok(message);
       case LOCAL ->
-          Topic.SHARED.unsafe(
-              ProblemKind.STORE_NOT_SHARED,
-              message + ": the leases protect on this host only",
-              "mount storage there that all hosts share (NFS, GFS2, OCFS2 …); if this host is"
-                  + " alone, add --accept shared").with(Field.STORE, directory);
+          Topic.SHARED
+              .unsafe(
+                  ProblemKind.STORE_NOT_SHARED,
+                  message + ": the leases protect on this host only",
+                  "mount storage there that all hosts share (NFS, GFS2, OCFS2 …); if this host is"
+                      + " alone, add --accept shared")
+              .with(Field.STORE, directory);
       case UNKNOWN ->
           verified.has(directory)
               ? Topic.SHARED.ok(
                   "%s is on %s, and has passed verify-storage with another host"
                       .formatted(directory, type))
-              : Topic.SHARED.warning(
-                  ProblemKind.STORAGE_UNSUITABLE,
-                  message,
-                  "run \"leasehold verify-storage --hosts 2\" there as root, on two hosts at the"
-                      + " same time").with(Field.STORE, directory);
+              : Topic.SHARED
+                  .warning(
+                      ProblemKind.STORAGE_UNSUITABLE,
+                      message,
+                      "run \"leasehold verify-storage --hosts 2\" there as root, on two hosts at"
+                          + " the same time")
+                  .with(Field.STORE, directory);
     };
   }
 

@@ -395,10 +395,12 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
 
   static Optional<Problem> full(String path, boolean isFull) {
     return Optional.of(
-            Topic.DIRECTORY.warning(
-                ProblemKind.NO_ROOM_FOR_LEASES,
-                path + " is full: no guest can be started whose disk has no lease yet",
-                "make room there; \"leasehold cleanup\" removes the leases of deleted disks").with(Field.STORE, path))
+            Topic.DIRECTORY
+                .warning(
+                    ProblemKind.NO_ROOM_FOR_LEASES,
+                    path + " is full: no guest can be started whose disk has no lease yet",
+                    "make room there; \"leasehold cleanup\" removes the leases of deleted disks")
+                .with(Field.STORE, path))
         .filter(_ -> isFull);
   }
 }

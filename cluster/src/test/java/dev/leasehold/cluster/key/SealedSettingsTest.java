@@ -71,11 +71,15 @@ class SealedSettingsTest {
 
   @Test
   void aMuteCountsOnlyInTheNewestSealedRecord() throws Exception {
-    List<Mute> mutes = List.of(new Mute(ProblemKind.GUEST_DOWN, "web 1", Severity.CRITICAL, -7, Instant.EPOCH));
+    List<Mute> mutes =
+        List.of(new Mute(ProblemKind.GUEST_DOWN, "web 1", Severity.CRITICAL, -7, Instant.EPOCH));
     ClusterSettings muted = host.change(ON, ON.withMutes(mutes), Instant.EPOCH);
     assertThat(host.acceptedOver(ON).settings().mutes()).isEqualTo(mutes);
-    assertThat(host.acceptedOver(muted.withMutes(List.of())).settings()).as("after an upgrade").isEqualTo(muted);
-    assertThat(new SealedSettings(share, Optional.empty()).acceptedOver(ON).settings().mutes()).isEmpty();
+    assertThat(host.acceptedOver(muted.withMutes(List.of())).settings())
+        .as("after an upgrade")
+        .isEqualTo(muted);
+    assertThat(new SealedSettings(share, Optional.empty()).acceptedOver(ON).settings().mutes())
+        .isEmpty();
     assertThat(muted.withIsolation(Optional.of("5")).mutes()).isEqualTo(mutes);
 
     ClusterSettings ended = host.change(muted, ON, Instant.EPOCH);

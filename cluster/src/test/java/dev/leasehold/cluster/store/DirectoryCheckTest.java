@@ -81,8 +81,7 @@ class DirectoryCheckTest {
       Files.setAttribute(share, "unix:mode", mode);
       try (OpenDirectory open = OpenDirectory.open(link)) {
         assertThat(DirectoryCheck.replaceableFromAbove(link, open.self()))
-            .filteredOn(
-                found -> found.cause().startsWith("every user may write to " + share + ","))
+            .filteredOn(found -> found.cause().startsWith("every user may write to " + share + ","))
             .hasSize(mode == 0777 ? 1 : 0);
       }
     }
@@ -100,7 +99,8 @@ class DirectoryCheckTest {
   void theTypeOfTheFileSystemTells(String type, Sharing sharing, String level, String message) {
     assertThat(Sharing.of(type)).isEqualTo(sharing);
     assertThat(sharing.description()).isEqualTo(message);
-    CheckResult finding = DirectoryCheck.sharing("/srv/leases", type, verified(Path.of("/nowhere")));
+    CheckResult finding =
+        DirectoryCheck.sharing("/srv/leases", type, verified(Path.of("/nowhere")));
     assertThat(level(finding)).isEqualTo(level);
     assertThat(finding.cause()).startsWith("/srv/leases is on " + type + ", " + message);
   }

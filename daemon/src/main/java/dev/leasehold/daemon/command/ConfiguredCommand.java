@@ -173,7 +173,9 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
       Optional<String> output = Optional.ofNullable(from.readLine());
       return new Result(
           code.map(Integer::valueOf),
-          output.filter(message -> !message.isEmpty()).orElse(code.isPresent() ? "no output" : "it was stopped"),
+          output
+              .filter(message -> !message.isEmpty())
+              .orElse(code.isPresent() ? "no output" : "it was stopped"),
           false);
     } catch (IOException | NumberFormatException e) {
       return new Result(Optional.empty(), "it was killed", false);

@@ -50,8 +50,8 @@ import java.util.stream.Stream;
 
 /**
  * Turns the notifications of the engine and the services into events, and logs, counts, remembers
- * and forwards those. A lasting condition goes through the {@link ProblemTracker}.
- * Thread-safe; never blocks.
+ * and forwards those. A lasting condition goes through the {@link ProblemTracker}. Thread-safe;
+ * never blocks.
  */
 public final class EventLog implements LeaseListener {
   private static final int REMEMBERED = 30;
@@ -132,7 +132,8 @@ public final class EventLog implements LeaseListener {
     notifier.orElseThrow().resume(queue::put);
     // If the disk has answered late, an old event must not follow a new one of the same subject.
     undelivered.stream()
-        .filter(old -> last.stream().noneMatch(it -> it.notifies() && it.about().equals(old.about())))
+        .filter(
+            old -> last.stream().noneMatch(it -> it.notifies() && it.about().equals(old.about())))
         .forEach(notifications.orElseThrow()::put);
   }
 
@@ -224,7 +225,9 @@ public final class EventLog implements LeaseListener {
         .filter(view -> view.spec().name().toString().equals(ProblemRules.lockspace(problem)));
   }
 
-  /** A client may have given its lockspace up for good. That is assumed once a problem is a day old. */
+  /**
+   * A client may have given its lockspace up for good. That is assumed once a problem is a day old.
+   */
   private boolean isAbandoned(Problem problem) {
     Instant yesterday = clock.wallTime().minus(Duration.ofDays(1));
     return !StoreAddress.isStore(ProblemRules.lockspace(problem))
@@ -242,7 +245,7 @@ public final class EventLog implements LeaseListener {
   @Override
   public void joined(LockspaceView lockspace) {
     LockspaceSpec spec = lockspace.spec();
-    
+
     // Forget the stopped holders, so that they are reported again at the next loss.
     synchronized (this) {
       repeatable.clear();
@@ -251,8 +254,7 @@ public final class EventLog implements LeaseListener {
         EventName.LOCKSPACE_JOINED,
         spec.name(),
         Facts.host(spec.hostId(), lockspace.generation(), ""),
-        "this host has joined %s as host id %d"
-            .formatted(Facts.store(spec), spec.hostId()));
+        "this host has joined %s as host id %d".formatted(Facts.store(spec), spec.hostId()));
   }
 
   @Override
@@ -265,7 +267,7 @@ public final class EventLog implements LeaseListener {
         "the daemon was restarted and has recovered the leases of this host, "
             + away.toSeconds()
             + " s after the last renewal");
-    }
+  }
 
   @Override
   public void joinFailed(LockspaceSpec lockspace, LeaseException why) {
@@ -365,8 +367,7 @@ public final class EventLog implements LeaseListener {
 
   /** Returns " in PATH" for a lockspace, so that a message shows which storage it is about. */
   private String inFileOf(Name lockspace) {
-    return find(lockspace).map(view -> " in " + Facts.store(view.spec()))
-        .orElse("");
+    return find(lockspace).map(view -> " in " + Facts.store(view.spec())).orElse("");
   }
 
   private String whoIsStopped(Name lockspace) {

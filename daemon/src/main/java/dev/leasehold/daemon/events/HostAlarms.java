@@ -33,7 +33,9 @@ import java.util.stream.Stream;
  * listed, but its problem does not end before it is back or fenced. Thread-safe; never blocks.
  */
 public final class HostAlarms {
-  /** The most unresponsive hosts that are listed for the lease store, and for all other lockspaces. */
+  /**
+   * The most unresponsive hosts that are listed for the lease store, and for all other lockspaces.
+   */
   public static final int MAX_LISTED = 32;
 
   private static final int MAX_GONE = 1000;
@@ -96,7 +98,9 @@ public final class HostAlarms {
     return known != null && known.generation() == member.generation();
   }
 
-  /** Checks the heartbeats after a renewal. The engine reports a host only when its leases are lost. */
+  /**
+   * Checks the heartbeats after a renewal. The engine reports a host only when its leases are lost.
+   */
   synchronized void renewed(LockspaceView own) {
     Name lockspace = own.spec().name();
     long now = clock.bootNanos();

@@ -40,9 +40,7 @@ public final class ProblemRegistry implements LeaseListener {
     events.problems().begin(problem);
   }
 
-  /**
-   * Reports these problems instead of the previous problems with the key {@code about}.
-   */
+  /** Reports these problems instead of the previous problems with the key {@code about}. */
   public void note(String about, List<Problem> problems) {
     open.put(about, List.copyOf(problems));
   }

@@ -26,10 +26,10 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
- * Follows each problem of this host, and records its beginning, its worsening and its end as events.
- * The producers of problems only say what is wrong now. A problem begins when it has outlasted its
- * {@linkplain ProblemRules#grace grace}. It ends when it has stayed away for a while in which its
- * producer would have found it. Thread-safe; never blocks.
+ * Follows each problem of this host, and records its beginning, its worsening and its end as
+ * events. The producers of problems only say what is wrong now. A problem begins when it has
+ * outlasted its {@linkplain ProblemRules#grace grace}. It ends when it has stayed away for a while
+ * in which its producer would have found it. Thread-safe; never blocks.
  */
 public final class ProblemTracker {
   /** For how long a problem must stay away. This triples whenever the problem soon comes back. */
@@ -112,7 +112,13 @@ public final class ProblemTracker {
       Duration wait = isInherited ? hold.plus(START) : hold;
       boolean hasProof =
           ProblemRules.isOfHostLease(problem.kind()) || problem.kind() == ProblemKind.GUEST_DOWN;
-      endsAt = now + (hasProof ? hold : wait.plus(ProblemRules.grace(problem.kind(), /* isDaemonNew= */ isInherited))).toNanos();
+      endsAt =
+          now
+              + (hasProof
+                      ? hold
+                      : wait.plus(
+                          ProblemRules.grace(problem.kind(), /* isDaemonNew= */ isInherited)))
+                  .toNanos();
     }
   }
 
@@ -159,7 +165,8 @@ public final class ProblemTracker {
   /** Like {@link #begin(Problem)}, but a new cause of an open problem counts as its worsening. */
   public synchronized void beginOrRestate(Problem problem) {
     current(problem)
-        .filter(course -> course.cause.filter(it -> !it.equals(problem.get(Field.CAUSE))).isPresent())
+        .filter(
+            course -> course.cause.filter(it -> !it.equals(problem.get(Field.CAUSE))).isPresent())
         .ifPresent(course -> course.notified = Severity.NOTICE);
     begin(problem);
     current(problem).orElseThrow().cause = Optional.of(problem.get(Field.CAUSE));
@@ -208,7 +215,8 @@ public final class ProblemTracker {
     long now = clock.bootNanos();
     for (Problem problem : found.values()) {
       Course course = follow(problem);
-      if (clock.bootNanos() - course.risenAt >= ProblemRules.grace(problem.kind(), isDaemonNew()).toNanos()) {
+      if (clock.bootNanos() - course.risenAt
+          >= ProblemRules.grace(problem.kind(), isDaemonNew()).toNanos()) {
         announce(course, () -> ProblemText.sentence(problem));
       }
     }

@@ -108,7 +108,8 @@ final class ClusterOverview {
         || switch (problem.kind()) {
           case GUEST_DOWN ->
               report.guests().stream()
-                  .anyMatch(it -> it.name().equals(problem.subject()) && mayBeDown(it, cluster.get()));
+                  .anyMatch(
+                      it -> it.name().equals(problem.subject()) && mayBeDown(it, cluster.get()));
           // A host that is offline has not been repaired.
           case HOST_OFFLINE, HOST_UNFIT, HOST_UNPROTECTED, NO_CARRIER ->
               report.offline().stream().anyMatch(it -> it.name().equals(problem.subject()));

@@ -139,7 +139,7 @@ final class DaemonSite implements Ports.DaemonPort {
           case MOVED -> EventName.GUEST_MOVED;
           case ENDED -> EventName.GUEST_ENDED;
           case AUTOSTART_SKIPPED -> EventName.AUTOSTART_SKIPPED;
-          };
+        };
     context.events().add(name, FailoverService.LOCKSPACE, event.facts(), event.message());
   }
 

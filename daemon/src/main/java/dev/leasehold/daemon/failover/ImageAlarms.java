@@ -52,7 +52,7 @@ final class ImageAlarms {
     Map<String, StatusFile> files = new HashMap<>();
     this.guests =
         new DirectoryScan<>(directory, () -> RunningGuest.startedWriters(directory, files));
-    }
+  }
 
   List<Problem> problems() {
     return problems;
@@ -87,7 +87,8 @@ final class ImageAlarms {
   /** Judges an image by the present result of {@link ImageProbe#inodeOf}. */
   boolean isRemoved(Image image, long inode) {
     // An earlier daemon has raised the alarm, so the file that has this name now may be another.
-    if (!inodes.containsKey(image) && isOpen.test(image.named(ProblemKind.IMAGE_REMOVED.problem()))) {
+    if (!inodes.containsKey(image)
+        && isOpen.test(image.named(ProblemKind.IMAGE_REMOVED.problem()))) {
       inodes.put(image, ImageProbe.MISSING);
     }
     if (inode < 0) {

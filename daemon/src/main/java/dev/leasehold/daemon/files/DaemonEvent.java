@@ -159,8 +159,7 @@ public record DaemonEvent(
 
   /** One structured line: {@code event=NAME lockspace="…" KEY=VALUE… msg="…"}. */
   public String line() {
-    StringBuilder line =
-        new StringBuilder(EVENT + "=" + name);
+    StringBuilder line = new StringBuilder(EVENT + "=" + name);
     Map<String, Object> rest = new LinkedHashMap<>(facts);
     if (WORD.matcher(fact(PROBLEM)).matches()) {
       line.append(" " + PROBLEM + "=").append(rest.remove(PROBLEM));

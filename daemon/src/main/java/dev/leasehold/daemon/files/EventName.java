@@ -52,7 +52,7 @@ public enum EventName {
 
   EventName(System.Logger.Level level) {
     this.level = level;
-    }
+  }
 
   /** Returns the name as it is written, e.g. {@code guest_moved}. */
   public String text() {

@@ -137,7 +137,8 @@ public record SealedHistory(HistoryArea area, ClusterKey key, UUID cluster) {
         ByteArrayOutputStream packed = new ByteArrayOutputStream();
         try (OutputStream out = new DeflaterOutputStream(packed)) {
           out.write(
-              KIND.encode(new Fields().put("host", host).put("written", now).putAll("event", kept)));
+              KIND.encode(
+                  new Fields().put("host", host).put("written", now).putAll("event", kept)));
         }
         byte[] sealed = key.seal(contextOf(idOf(host)), packed.toByteArray());
         if (count == 0 || sealed.length <= area.maxBytes()) {

@@ -76,8 +76,7 @@ final class Metrics implements LeaseListener {
               + " why.");
   private final Gauge guestsDown =
       gauge(
-          "leasehold_guests_down",
-          "Guests with high availability that should run, but are down.");
+          "leasehold_guests_down", "Guests with high availability that should run, but are down.");
   private final Gauge guests =
       gauge("leasehold_guests", "Guests of the cluster by their state.", "state");
   private final Gauge guestsBlocked =

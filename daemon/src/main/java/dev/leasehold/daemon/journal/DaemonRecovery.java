@@ -175,10 +175,12 @@ public final class DaemonRecovery {
   }
 
   private void announceReset(EventLog events, long monotonicSeconds) {
-    events.problems().begin(
-        ProblemKind.RESET_COMING.problem(),
-        "THIS HOST IS RESET by its watchdog within %d s: a client of wdmd was killed, and its connection is closed. No lease is given to new guests; move those that run to another host"
-            .formatted(Math.max(0, monotonicSeconds - ports.clock().monotonicSeconds())));
+    events
+        .problems()
+        .begin(
+            ProblemKind.RESET_COMING.problem(),
+            "THIS HOST IS RESET by its watchdog within %d s: a client of wdmd was killed, and its connection is closed. No lease is given to new guests; move those that run to another host"
+                .formatted(Math.max(0, monotonicSeconds - ports.clock().monotonicSeconds())));
   }
 
   private void note(LeaseJournal.Changes changes) throws LeaseException {

@@ -100,7 +100,9 @@ public final class HistoryPublisher implements Service {
     }
     if (latest.equals(published)
         && ClusterKey.idsIn(record).equals(key.orElseThrow().ids())
-        && area.read(SealedHistory.idOf(host)).filter(it -> Arrays.equals(it, record)).isPresent()) {
+        && area.read(SealedHistory.idOf(host))
+            .filter(it -> Arrays.equals(it, record))
+            .isPresent()) {
       return;
     }
     List<String> lines = new ArrayList<>();
@@ -154,7 +156,8 @@ public final class HistoryPublisher implements Service {
       works = false;
       since = Optional.of(since.orElse(nanos));
       if (nanos - since.orElseThrow() >= PATIENCE.toNanos()) {
-        String cause = "other hosts cannot show the events of this host, which cannot publish them in ";
+        String cause =
+            "other hosts cannot show the events of this host, which cannot publish them in ";
         problem =
             Optional.of(
                 FAILS

@@ -155,9 +155,7 @@ public final class LibvirtService implements Service {
 
     @Override
     public void settingChanged(Key key, String message) {
-      context
-          .events()
-          .ofCluster(EventName.SETTING_CHANGED, Map.of("setting", key.text()), message);
+      context.events().ofCluster(EventName.SETTING_CHANGED, Map.of("setting", key.text()), message);
     }
 
     @Override

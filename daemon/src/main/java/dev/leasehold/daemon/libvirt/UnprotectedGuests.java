@@ -57,8 +57,8 @@ public final class UnprotectedGuests {
   }
 
   /**
-   * Polls the guests. A guest is reported only if two polls in a row find it
-   * without leases, because it may just be stopping or starting.
+   * Polls the guests. A guest is reported only if two polls in a row find it without leases,
+   * because it may just be stopping or starting.
    */
   public void poll() {
     Map<Integer, Problem> now = withoutLeases();

@@ -81,8 +81,8 @@ public final class UnprotectedLibvirt implements Service {
   /** Reads libvirt's files anew, so that {@code status} is right at once after their repair. */
   private Optional<Problem> problem() {
     return isVirtlockds
-            ? Optional.of(LockSocket.VIRTLOCKD_ANSWERS)
-            : servesLibvirt() ? LockSocket.unasked(config) : Optional.empty();
+        ? Optional.of(LockSocket.VIRTLOCKD_ANSWERS)
+        : servesLibvirt() ? LockSocket.unasked(config) : Optional.empty();
   }
 
   /**
@@ -115,7 +115,7 @@ public final class UnprotectedLibvirt implements Service {
     Optional<Problem> found = problem();
     isConfirmed = wasFound && found.isPresent();
     wasFound = found.isPresent();
-    }
+  }
 
   /** Whether network disks get leases, which sanlock's plugin never asks for. Does not block. */
   boolean leasesNetworkDisks() {

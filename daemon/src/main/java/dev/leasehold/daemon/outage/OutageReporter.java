@@ -56,7 +56,7 @@ public final class OutageReporter implements LeaseListener {
     this.socket = socket;
     this.space = space;
     this.watchdogClients = watchdogClients;
-    }
+  }
 
   /**
    * Starts listening to the engine, so that the beginning of each outage is recorded as an event.
@@ -69,13 +69,18 @@ public final class OutageReporter implements LeaseListener {
   @Override
   public void survivesOutage(Name lockspace) {
     standingIn(lockspace)
-        .map(standing -> withEarliestStop(space.full(standing).orElseGet(() -> inProgress(standing)), standing))
+        .map(
+            standing ->
+                withEarliestStop(
+                    space.full(standing).orElseGet(() -> inProgress(standing)), standing))
         .ifPresent(context.problems()::begin);
   }
 
   @Override
   public void splitChanged(Name lockspace) {
-    standingIn(lockspace).stream().flatMap(OutageReporter::splits).forEach(context.problems()::begin);
+    standingIn(lockspace).stream()
+        .flatMap(OutageReporter::splits)
+        .forEach(context.problems()::begin);
   }
 
   /** Whether a problem of the storage may last although {@link #report} does not find it. */
@@ -223,7 +228,11 @@ public final class OutageReporter implements LeaseListener {
       return outage;
     }
     Instant earliest =
-        context.clock().wallTime().plus(standing.view().remaining()).truncatedTo(ChronoUnit.SECONDS);
+        context
+            .clock()
+            .wallTime()
+            .plus(standing.view().remaining())
+            .truncatedTo(ChronoUnit.SECONDS);
     return outage.with(
         Field.EARLIEST, outage.time(Field.UNTIL).filter(earliest::isAfter).orElse(earliest));
   }

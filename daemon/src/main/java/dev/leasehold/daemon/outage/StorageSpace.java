@@ -155,7 +155,7 @@ public final class StorageSpace implements LeaseListener {
     } finally {
       isMeasuring.set(false);
     }
-    }
+  }
 
   boolean wasFullLately() {
     return context.clock().bootNanos() < alarmHeldUntil;

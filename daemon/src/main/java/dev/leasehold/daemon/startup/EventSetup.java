@@ -42,7 +42,8 @@ public record EventSetup(Settings settings, DaemonLog log) {
           settings.options().text(DaemonOption.OUR_HOST_NAME).orElseGet(HostName::current);
       events.notifyBy(new Notifier(command.get(), host, clock, log::warn), MAX_EVENTS);
     }
-    CompletableFuture<EventFile> book = Threads.supply("leasehold-own-disk", () -> openFiles(events));
+    CompletableFuture<EventFile> book =
+        Threads.supply("leasehold-own-disk", () -> openFiles(events));
     try {
       events.resume(book.get(DISK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS).events());
     } catch (TimeoutException e) {

@@ -126,7 +126,8 @@ public final class ReportServer implements AutoCloseable {
         warning);
   }
 
-  private static Optional<?> answer(StreamConnection client, StatusProvider status, Optional<Notifier> notifier)
+  private static Optional<?> answer(
+      StreamConnection client, StatusProvider status, Optional<Notifier> notifier)
       throws IOException {
     byte[] bytes = new byte[MAX_REQUEST_BYTES];
     // A command sends its question with one write, so a client cannot hold its thread for long.

@@ -59,19 +59,25 @@ class ConfiguredCommandTest {
   @Test
   void aChildOfAFenceCommandDoesNotOutliveIt() throws Exception {
     String pid = run("trap '' TERM; sleep 600 & echo $!", 300).output();
-    Waiting.until("the end of the child", Duration.ofMinutes(1), () -> ProcessHandle.of(Long.parseLong(pid)).flatMap(it -> it.info().command()).isEmpty());
+    Waiting.until(
+        "the end of the child",
+        Duration.ofMinutes(1),
+        () -> ProcessHandle.of(Long.parseLong(pid)).flatMap(it -> it.info().command()).isEmpty());
   }
 
-  private static ConfiguredCommand.Result runNotification(String command, long seconds) throws Exception {
+  private static ConfiguredCommand.Result runNotification(String command, long seconds)
+      throws Exception {
     try (ConfiguredCommand process =
-        new ConfiguredCommand(UNIT + seconds, command, Map.of(), ConfiguredCommand.Children.MAY_FINISH)) {
+        new ConfiguredCommand(
+            UNIT + seconds, command, Map.of(), ConfiguredCommand.Children.MAY_FINISH)) {
       return process.run(seconds, () -> false);
     }
   }
 
   @Test
   void aChildOfANotificationFinishesInTheBackground() throws Exception {
-    String mail = "cd %s; timeout --foreground 300 sh -c 'until [ -e go ]; do sleep 0.1; done; touch sent' &";
+    String mail =
+        "cd %s; timeout --foreground 300 sh -c 'until [ -e go ]; do sleep 0.1; done; touch sent' &";
     assertThat(runNotification(mail.formatted(dir), 300).succeeded()).isTrue();
     Files.createFile(dir.resolve("go"));
     Waiting.until("the delivery", Duration.ofMinutes(1), () -> Files.exists(dir.resolve("sent")));

@@ -83,7 +83,22 @@ class EventLogTest {
   private static HostView host(HostState state) {
     // As daemons sign: people are told the rest.
     Name signed = Name.of("3f1c2b00-9a8d-4c5e-8f00-0123456789ab.kvm2");
-    return new HostView(2, 2, 7, signed, 99, 10, 1, 2, state == HostState.LIVE ? 2 : 1, 0, state, false, false, 60, Respite.NONE);
+    return new HostView(
+        2,
+        2,
+        7,
+        signed,
+        99,
+        10,
+        1,
+        2,
+        state == HostState.LIVE ? 2 : 1,
+        0,
+        state,
+        false,
+        false,
+        60,
+        Respite.NONE);
   }
 
   private static LockspaceView joined(int hostId) {
@@ -114,7 +129,8 @@ class EventLogTest {
   /** The lines without their times of day, and without the keys that every problem has. */
   private List<String> lines() {
     List<String> all =
-        lines.stream().map(line -> line.replaceAll("[0-9]{2}:[0-9]{2}:[0-9]{2}", "TIME"))
+        lines.stream()
+            .map(line -> line.replaceAll("[0-9]{2}:[0-9]{2}:[0-9]{2}", "TIME"))
             .map(line -> line.replaceAll(" (since|severity|about)=\"[^\"]*\"", ""))
             .toList();
     lines.clear();
@@ -153,7 +169,8 @@ class EventLogTest {
     events.cannotJoin(LS, "the storage does not answer");
     assertThat(lines())
         .containsExactly(
-            "ERROR event=lease_lost lockspace=\"LS\" msg=\"the leases of this host are lost, and guests that have them are stopped: no renewal for 80 s\"",
+            "ERROR event=lease_lost lockspace=\"LS\" msg=\"the leases of this host are lost, and"
+                + " guests that have them are stopped: no renewal for 80 s\"",
             "WARNING the storage does not answer; retrying");
   }
 
@@ -189,9 +206,7 @@ class EventLogTest {
     next.watchdog(false, "NO WATCHDOG");
     assertThat(lines())
         .extracting(line -> line.replaceAll(" (lockspace|host_id)=.*", ""))
-        .containsExactly(
-            "INFO event=lockspace_resumed",
-            "WARNING NO WATCHDOG");
+        .containsExactly("INFO event=lockspace_resumed", "WARNING NO WATCHDOG");
     assertThat(next.last()).hasSize(4);
   }
 

@@ -220,8 +220,7 @@ class EventsOfAnEngineTest {
         .createLockspace(new LockspaceFormat(LS, area.toString(), 0, Geometry.SECTOR_512, 0));
     byte[] fresh = Files.readAllBytes(area);
     join(manager, dir, 1);
-    String told =
-        "ERROR event=host_id_conflict lockspace=\"LS\" ";
+    String told = "ERROR event=host_id_conflict lockspace=\"LS\" ";
     await(
         told,
         () -> {

@@ -20,7 +20,10 @@ class MutesTest {
   private final Mutes mutes = new Mutes();
 
   private static Problem of(ProblemKind kind) {
-    return kind.problem().withSeverity(Severity.WARNING).with(Field.HOST, "kvm3").with(Field.SINCE, NOW);
+    return kind.problem()
+        .withSeverity(Severity.WARNING)
+        .with(Field.HOST, "kvm3")
+        .with(Field.SINCE, NOW);
   }
 
   private boolean isMuted(Problem problem) {
@@ -31,7 +34,9 @@ class MutesTest {
   void aMuteCoversOneProblemAndNotItsReturn() {
     mutes.follow(() -> List.of(Mute.of(OFFLINE, NOW)));
     assertThat(isMuted(OFFLINE)).isTrue();
-    assertThat(isMuted(OFFLINE.with(Field.SINCE, NOW.plusSeconds(20)))).as("on a slower host").isTrue();
+    assertThat(isMuted(OFFLINE.with(Field.SINCE, NOW.plusSeconds(20))))
+        .as("on a slower host")
+        .isTrue();
     assertThat(isMuted(OFFLINE.with(Field.SINCE, NOW.plusSeconds(90)))).isFalse();
     assertThat(isMuted(OFFLINE.with(Field.HOST, "kvm2"))).isFalse();
     assertThat(isMuted(OFFLINE.with(Field.HOLDER, "a further guest"))).isFalse();
@@ -50,7 +55,14 @@ class MutesTest {
   @Test
   void evenASealedMuteCoversNoPossibleSecondWriter() {
     for (ProblemKind kind :
-        List.of(ProblemKind.SPLIT_BRAIN, ProblemKind.STORAGE_SPLIT, ProblemKind.LATE_WRITES, ProblemKind.GUEST_WITHOUT_LEASES, ProblemKind.GUEST_LEASES_LIMITED, ProblemKind.NO_WATCHDOG, ProblemKind.OTHER)) {
+        List.of(
+            ProblemKind.SPLIT_BRAIN,
+            ProblemKind.STORAGE_SPLIT,
+            ProblemKind.LATE_WRITES,
+            ProblemKind.GUEST_WITHOUT_LEASES,
+            ProblemKind.GUEST_LEASES_LIMITED,
+            ProblemKind.NO_WATCHDOG,
+            ProblemKind.OTHER)) {
       mutes.follow(() -> List.of(Mute.of(of(kind), NOW)));
       assertThat(isMuted(of(kind))).as("%s", kind).isFalse();
     }

@@ -48,7 +48,8 @@ class NotifierTest {
 
   private static DaemonEvent begin(String kind, String severity, String message, int minutesAgo) {
     Map<String, Object> facts = Map.of(DaemonEvent.SEVERITY, severity, DaemonEvent.ABOUT, kind);
-    return new DaemonEvent(Instant.now().minusSeconds(60L * minutesAgo), kind, "LS", facts, message);
+    return new DaemonEvent(
+        Instant.now().minusSeconds(60L * minutesAgo), kind, "LS", facts, message);
   }
 
   private static DaemonEvent end(String kind) {
@@ -131,7 +132,9 @@ class NotifierTest {
             "lost",
             "over");
     assertThat(notifier.problem()).isEmpty();
-    assertThat(warnings).containsExactly("notify_command failed, so nobody was told of an event: exit code 7, no route");
+    assertThat(warnings)
+        .containsExactly(
+            "notify_command failed, so nobody was told of an event: exit code 7, no route");
     assertThat(Notifier.wants(end("notify_fails"))).isFalse();
   }
 

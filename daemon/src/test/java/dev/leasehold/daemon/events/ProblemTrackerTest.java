@@ -49,7 +49,8 @@ class ProblemTrackerTest implements Clock {
 
   private ProblemTracker newDaemon() {
     EventLog events =
-        new EventLog(this, (_, line) -> written.add(DaemonEvent.parse(wallTime(), line).orElseThrow()));
+        new EventLog(
+            this, (_, line) -> written.add(DaemonEvent.parse(wallTime(), line).orElseThrow()));
     events.resume(written);
     return events.problems();
   }

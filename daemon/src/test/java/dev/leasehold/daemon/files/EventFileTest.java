@@ -75,7 +75,8 @@ class EventFileTest {
     Path path = dir.resolve("events");
     EventFile book = book(path);
     for (String kind : List.of("no_watchdog", "lease_lost")) {
-      book.keep(new DaemonEvent(AT, kind, "LS", Map.of("severity", "warning", "about", kind), ""), 0);
+      book.keep(
+          new DaemonEvent(AT, kind, "LS", Map.of("severity", "warning", "about", kind), ""), 0);
     }
     book.keep(new DaemonEvent(AT, "resolved", "LS", Map.of("about", "lease_lost"), ""), 0);
     for (int i = 0; i < 30; i++) {

@@ -130,7 +130,8 @@ class StatusPageTest {
         .containsPattern("^Protected, but host kvm3.example is unresponsive since " + CLOCK)
         .containsPattern("the disks of guest app are free at " + CLOCK);
     browser.until(FIRST, "host kvm3.example is dead");
-    assertThat(browser.value("document.querySelector('#verdict .do').innerText")).endsWith("start it on another host");
+    assertThat(browser.value("document.querySelector('#verdict .do').innerText"))
+        .endsWith("start it on another host");
     assertThat(browser.value(GUESTS)).startsWith("Guest State Host Disks app host dead");
     assertThat(metrics())
         .contains("leasehold_host_missing{host=\"kvm3.example\",lockspace=", "\"dead\"} 1.0\n")
@@ -155,7 +156,8 @@ class StatusPageTest {
     browser.until(FIRST, "LOST since");
     browser.until(GUESTS, "web1 stopped at ");
     browser.until(FIRST, "guests db2 and web1 were stopped");
-    assertThat(metrics()).contains("leasehold_protected 0.0\n")
+    assertThat(metrics())
+        .contains("leasehold_protected 0.0\n")
         .contains("leasehold_problem{kind=\"lease_lost\",muted=\"false\",severity=\"critical\",");
     shoot("status-phone.png", 390, false);
     assertThat(browser.value(TOO_WIDE)).isEqualTo("0");

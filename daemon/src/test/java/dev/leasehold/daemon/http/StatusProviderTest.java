@@ -332,6 +332,7 @@ class StatusProviderTest {
 
     here.freeze(true);
     Problem risk = ProblemKind.LEASE_AT_RISK.problem().with(Field.STORE, dir);
-    Waiting.until("the risk", TIMEOUT, () -> survey.problems(raw).stream().anyMatch(risk::isSameAs));
+    Waiting.until(
+        "the risk", TIMEOUT, () -> survey.problems(raw).stream().anyMatch(risk::isSameAs));
   }
 }

@@ -76,7 +76,9 @@ class LibvirtReachTest {
   @Test
   void aLaterDenialIsReportedWithinAMinuteButNotPublishedAsAStartWithoutLeases() {
     assertThat(afterPoll()).isEmpty();
-    denial = Optional.of(Topic.LIBVIRT.unsafe(ProblemKind.LIBVIRT_DENIED, "SELinux keeps guests", "mend it"));
+    denial =
+        Optional.of(
+            Topic.LIBVIRT.unsafe(ProblemKind.LIBVIRT_DENIED, "SELinux keeps guests", "mend it"));
     for (int i = 0; i < 12; i++) {
       watch.poll();
     }

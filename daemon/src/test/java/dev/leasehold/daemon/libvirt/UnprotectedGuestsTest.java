@@ -75,10 +75,7 @@ class UnprotectedGuestsTest {
   private String poll(LeaseSnapshot... leases) {
     UnprotectedGuests guests =
         new UnprotectedGuests(
-            libvirt,
-            () -> new ResourceSnapshot(List.of(), List.of(leases)),
-            LOCAL,
-            problems);
+            libvirt, () -> new ResourceSnapshot(List.of(), List.of(leases)), LOCAL, problems);
     guests.poll();
     assertThat(problems.problems()).isEmpty(); // it may just be starting
     guests.poll();
@@ -94,7 +91,7 @@ class UnprotectedGuestsTest {
     guest("paused", "paused", pid, DISK);
     guest("reader", "running", pid, DISK.replace("</disk>", "<readonly/></disk>"));
     assertThat(poll()).startsWith("NOT PROTECTED: guest old runs here without leases");
-    }
+  }
 
   /** For the other disk libvirt has asked, and not for what the guest was started with. */
   @Test

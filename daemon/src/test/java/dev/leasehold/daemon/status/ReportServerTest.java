@@ -42,10 +42,12 @@ class ReportServerTest {
   /** The report is much larger than the buffer of a socket. */
   @Test
   void onlyRootMayRunTheNotifyCommand() {
-    Optional<Notifier> notifier = Optional.of(new Notifier("echo secret; exit 3", "kvm1", new LinuxClock(), _ -> {}));
+    Optional<Notifier> notifier =
+        Optional.of(new Notifier("echo secret; exit 3", "kvm1", new LinuxClock(), _ -> {}));
     assertThat(ReportServer.test(notifier, 107).orElseThrow()).startsWith("only root");
     assertThat(ReportServer.test(notifier, 0)).contains("exit code 3, secret");
-    assertThat(ReportServer.test(Optional.empty(), 0).orElseThrow()).contains("without a notify_command");
+    assertThat(ReportServer.test(Optional.empty(), 0).orElseThrow())
+        .contains("without a notify_command");
   }
 
   @Test

@@ -781,9 +781,7 @@ final class GuestController {
     return found.isEmpty()
         ? Optional.empty()
         : starter.startAfterOutage(
-                view.note().outage().orElseThrow(),
-                found.get().leases(),
-                view.hosts().orElseThrow());
+            view.note().outage().orElseThrow(), found.get().leases(), view.hosts().orElseThrow());
   }
 
   private void forgetOutage(GuestView view) {

@@ -36,7 +36,8 @@ public final class OwnGuestCheck {
         survivingLocks(record, mounts),
         pages,
         false,
-        Optional.empty(), false);
+        Optional.empty(),
+        false);
   }
 
   /**

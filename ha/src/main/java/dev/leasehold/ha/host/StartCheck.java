@@ -100,7 +100,8 @@ public final class StartCheck {
     if (host.conflictsWith(record.uuid(), name)) {
       return Optional.of(
           new FailoverObstacle(
-              "another guest here has its name or its UUID", "rename the other guest, or undefine it with --keep-nvram --keep-tpm"));
+              "another guest here has its name or its UUID",
+              "rename the other guest, or undefine it with --keep-nvram --keep-tpm"));
     }
     return missingFile.or(() -> firstUnmet(host::lacks));
   }

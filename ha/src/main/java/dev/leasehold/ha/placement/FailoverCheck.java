@@ -89,7 +89,10 @@ public final class FailoverCheck {
       String verdict = choice.isPending() ? " may not fail over: " : " would not fail over: ";
       choice
           .obstacle()
-          .map(it -> Topic.FAILOVER.warning(ProblemKind.HOST_LOSS_NOT_COVERED, guest + verdict + it.cause(), it.remedy()))
+          .map(
+              it ->
+                  Topic.FAILOVER.warning(
+                      ProblemKind.HOST_LOSS_NOT_COVERED, guest + verdict + it.cause(), it.remedy()))
           .ifPresent(problem -> findings.add(problem.with(Field.HOST, host)));
       choice
           .target()

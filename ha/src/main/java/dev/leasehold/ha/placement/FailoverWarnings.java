@@ -46,7 +46,10 @@ public final class FailoverWarnings {
     Set<Long> overdue = lasting(uncheckedSince, unchecked, nanos);
     Map<String, List<String>> stranded = stranded(facts, forecast, overdue);
     Map<String, List<String>> despitePauses =
-        facts.withoutPauses().map(it -> stranded(it, new FailoverForecast(it), overdue)).orElse(stranded);
+        facts
+            .withoutPauses()
+            .map(it -> stranded(it, new FailoverForecast(it), overdue))
+            .orElse(stranded);
     return stranded.entrySet().stream()
         .map(
             host ->
@@ -75,9 +78,7 @@ public final class FailoverWarnings {
             Collectors.groupingBy(
                 guest -> guest.run().host(),
                 TreeMap::new,
-                Collectors.mapping(
-                    guest -> guest.guest().name(),
-                    Collectors.toList())));
+                Collectors.mapping(guest -> guest.guest().name(), Collectors.toList())));
   }
 
   /**

@@ -133,7 +133,10 @@ public final class Verdicts {
         hugePages,
         deadLinks,
         all.stream().filter(StartVerdict::ejects).mapToLong(StartVerdict::fingerprint).toArray(),
-        all.stream().filter(StartVerdict::isArriving).mapToLong(StartVerdict::fingerprint).toArray(),
+        all.stream()
+            .filter(StartVerdict::isArriving)
+            .mapToLong(StartVerdict::fingerprint)
+            .toArray(),
         Map.of());
   }
 
@@ -141,7 +144,14 @@ public final class Verdicts {
   public Verdicts withActivations(Map<UUID, String> answers) {
     return answers.equals(activations)
         ? this
-        : new Verdicts(checked.clone(), obstacles, hugePages, deadLinks, ejecting.clone(), arriving.clone(), answers);
+        : new Verdicts(
+            checked.clone(),
+            obstacles,
+            hugePages,
+            deadLinks,
+            ejecting.clone(),
+            arriving.clone(),
+            answers);
   }
 
   /**

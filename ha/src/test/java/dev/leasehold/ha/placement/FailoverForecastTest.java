@@ -148,7 +148,16 @@ class FailoverForecastTest {
     offer(0);
     Offer usual = SampleOffers.of(2, 150, records, Map.of());
     offers.add(
-        new Offer("m2", "kvm2", usual.member(), THEN, usual.room(), false, verdicts, List.of(), Optional.empty()));
+        new Offer(
+            "m2",
+            "kvm2",
+            usual.member(),
+            THEN,
+            usual.room(),
+            false,
+            verdicts,
+            List.of(),
+            Optional.empty()));
     assertThat(placed()).containsExactly("a kvm2", "b kvm2", "c -");
   }
 
@@ -196,13 +205,15 @@ class FailoverForecastTest {
                     Optional.empty(),
                     pages,
                     false,
-                    Optional.empty(), false),
+                    Optional.empty(),
+                    false),
                 new StartVerdict(
                     Verdicts.fingerprintOf(runs("b", 1, 0)),
                     Optional.empty(),
                     pages,
                     false,
-                    Optional.empty(), false)));
+                    Optional.empty(),
+                    false)));
     offers.add(SampleOffers.of(1, new MemoryCapacity(0, List.of()), false, own));
     MemoryCapacity room =
         new MemoryCapacity(0, List.of(new HugePages(2048, 512), new HugePages(1 << 20, 999)));

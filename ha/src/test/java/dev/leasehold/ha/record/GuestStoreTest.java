@@ -104,7 +104,8 @@ class GuestStoreTest {
                         Optional.of(new FailoverObstacle("cause", "remedy")),
                         Optional.of(new HugePages(2048, 4)),
                         true,
-                        Optional.of("br0"), true))),
+                        Optional.of("br0"),
+                        true))),
             key.ids(),
             Optional.empty()));
     store.change("m1", it -> it.withPause(THEN.plusSeconds(1)));

@@ -20,7 +20,8 @@ public final class Doctor {
    *
    * @param directory the lease directory, absolute
    */
-  public static List<CheckResult> examine(HostEnvironment host, ConfigFiles files, String directory) {
+  public static List<CheckResult> examine(
+      HostEnvironment host, ConfigFiles files, String directory) {
     LeaseholdConfig config = files.config();
     Findings found = new Findings();
     found.ok(Topic.CONFIGURATION, "the configuration can be read");

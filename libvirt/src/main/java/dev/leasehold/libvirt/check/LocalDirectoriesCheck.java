@@ -26,8 +26,8 @@ public final class LocalDirectoriesCheck {
 
   /**
    * Returns a warning for each named directory that is on shared storage, and a hint if guests have
-   * local disks that the setting does not cover. The hint is a notice, since only an
-   * administrator knows whether they are local.
+   * local disks that the setting does not cover. The hint is a notice, since only an administrator
+   * knows whether they are local.
    */
   public static List<Problem> of(
       HostEnvironment host, LeaseholdConfig config, String leaseDirectory) {
@@ -46,15 +46,17 @@ public final class LocalDirectoriesCheck {
     List<String> missing = unnamed(host, config, leaseDirectory, images(host));
     if (!missing.isEmpty()) {
       findings.add(
-          Topic.LEASES.warning(
-              "the disks in %s look local, but their guests start and run only with the lease store"
-                  .formatted(String.join(", ", missing)),
-              "if no other host can reach those files: leasehold setup %s %s"
-                  .formatted(
-                      missing.stream()
-                          .map(it -> "--local " + ShellWord.of(it))
-                          .collect(Collectors.joining(" ")),
-                      ShellWord.of(leaseDirectory))).withSeverity(Severity.NOTICE));
+          Topic.LEASES
+              .warning(
+                  "the disks in %s look local, but their guests start and run only with the lease store"
+                      .formatted(String.join(", ", missing)),
+                  "if no other host can reach those files: leasehold setup %s %s"
+                      .formatted(
+                          missing.stream()
+                              .map(it -> "--local " + ShellWord.of(it))
+                              .collect(Collectors.joining(" ")),
+                          ShellWord.of(leaseDirectory)))
+              .withSeverity(Severity.NOTICE));
     }
     return findings;
   }

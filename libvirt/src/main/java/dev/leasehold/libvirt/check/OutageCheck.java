@@ -90,12 +90,14 @@ public final class OutageCheck {
     }
     if (isVersion4 && !recoversLostLocks(root)) {
       found.add(
-          Topic.OUTAGE.warning(
-              ("if the server of %s stays up and cannot be reached for longer than its lease time"
-                   + " (usually 90 s), it may drop QEMU's file locks, and the guests then get I/O"
-                   + " errors")
-                  .formatted(mount.point()),
-              SET_UP_LOCK_RECOVERY).with(Field.FILE, RECOVER_LOST_LOCKS));
+          Topic.OUTAGE
+              .warning(
+                  ("if the server of %s stays up and cannot be reached for longer than its lease"
+                       + " time (usually 90 s), it may drop QEMU's file locks, and the guests then"
+                       + " get I/O errors")
+                      .formatted(mount.point()),
+                  SET_UP_LOCK_RECOVERY)
+              .with(Field.FILE, RECOVER_LOST_LOCKS));
     }
     if (failsOverFast && mount.locksAtServer()) {
       found.add(

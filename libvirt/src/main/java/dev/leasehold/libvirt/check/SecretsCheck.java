@@ -51,8 +51,7 @@ public final class SecretsCheck {
     }
     return Optional.of(
         Topic.PERMISSIONS.warning(
-            file + " can be read by other users than its owner",
-            "run: chmod 600 " + file));
+            file + " can be read by other users than its owner", "run: chmod 600 " + file));
   }
 
   private static Stream<Problem> of(ConfigFiles files, Key key, Optional<String> command) {

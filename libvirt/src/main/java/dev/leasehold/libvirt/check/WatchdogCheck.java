@@ -86,7 +86,8 @@ final class WatchdogCheck {
       }
       faults.add(fault.get());
     }
-    return Topic.WATCHDOG.unsafe(ProblemKind.NO_WATCHDOG, String.join("; ", faults) + WITHOUT, LOAD_SOFTDOG);
+    return Topic.WATCHDOG.unsafe(
+        ProblemKind.NO_WATCHDOG, String.join("; ", faults) + WITHOUT, LOAD_SOFTDOG);
   }
 
   private static CheckResult ofWdmd(KernelWatchdogs devices, String path, LeaseholdConfig config) {

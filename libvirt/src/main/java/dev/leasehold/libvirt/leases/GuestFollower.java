@@ -154,7 +154,7 @@ final class GuestFollower implements AutoCloseable {
         }
       } finally {
         followed.remove(holder);
-        }
+      }
     }
 
     /** Waits for a pause in libvirt's calls, and returns the version of the signal at that time. */
@@ -204,7 +204,8 @@ final class GuestFollower implements AutoCloseable {
         if (outcome.runs() && !outcome.late().isEmpty()) {
           String disks =
               outcome.late().stream().map(Wanted::described).collect(Collectors.joining(", "));
-          log.acquiredLate(guest, guest + " ran without the lease of " + disks + ", and has it now");
+          log.acquiredLate(
+              guest, guest + " ran without the lease of " + disks + ", and has it now");
         }
         failingSince = Optional.empty();
         problem = Optional.empty();

@@ -322,10 +322,7 @@ class DoctorTest {
     write("sys/class/watchdog/w/options", "0x8580\n");
     assertFound(examine(device), "CRITICAL", Topic.WATCHDOG, "/dev/w only raises an alarm");
     assertFound(
-        examine("watchdog = \"wdmd\"\n" + device),
-        "CRITICAL",
-        Topic.WATCHDOG,
-        "wdmd does not run");
+        examine("watchdog = \"wdmd\"\n" + device), "CRITICAL", Topic.WATCHDOG, "wdmd does not run");
   }
 
   @Test

@@ -148,6 +148,7 @@ class OutageCheckTest {
           String card = argv[3].startsWith("10.1.") ? "eth0" : "eth1";
           return Optional.of(List.of(argv[3] + " dev " + card + " uid 0", "    cache"));
         };
-    return SwitchCheck.of(root, settings, timing, store, List.of(peers), ip).map(CheckResult::remedy);
+    return SwitchCheck.of(root, settings, timing, store, List.of(peers), ip)
+        .map(CheckResult::remedy);
   }
 }

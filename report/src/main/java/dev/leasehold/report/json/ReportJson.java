@@ -115,13 +115,15 @@ public final class ReportJson {
       String name,
       Optional<ObstacleForm> obstacle,
       Optional<Instant> joinedBy,
-      Optional<String> watchdogOff, Optional<Boolean> covered) {
+      Optional<String> watchdogOff,
+      Optional<Boolean> covered) {
     static ThisHostForm of(Report.ThisHost host) {
       return new ThisHostForm(
           host.name(),
           host.obstacle().map(it -> new ObstacleForm(it.get(Field.CAUSE), it.isUnreachable())),
           host.joinedBy(),
-          host.watchdogOff(), host.covered());
+          host.watchdogOff(),
+          host.covered());
     }
 
     Report.ThisHost host() {
@@ -129,7 +131,8 @@ public final class ReportJson {
           name,
           obstacle.map(it -> Problem.joinFailed(it.cause(), it.storageHangs())),
           joinedBy,
-          watchdogOff, covered);
+          watchdogOff,
+          covered);
     }
   }
 

@@ -62,8 +62,7 @@ public record Headline(Level level, String line, boolean quotesProblem, boolean 
    *
    * @param cluster the report with all guests; empty if the lease store cannot be read now
    */
-  public static Headline of(
-      Usage usage, List<Problem> problems, Optional<Report> cluster) {
+  public static Headline of(Usage usage, List<Problem> problems, Optional<Report> cluster) {
     List<Line> urgent =
         ordered(problems).stream().filter(it -> levelOf(it.problem()) != Level.OK).toList();
     Level level = urgent.isEmpty() ? Level.OK : levelOf(urgent.getFirst().problem());
@@ -72,7 +71,8 @@ public record Headline(Level level, String line, boolean quotesProblem, boolean 
             && problems.stream().noneMatch(it -> it.kind() == ProblemKind.NOT_READY);
     // A mute silences an alarm, but must not make the line call the disks protected.
     boolean hasMutedDoubt = problems.stream().anyMatch(it -> it.isMuted() && raisesDoubt(it));
-    String state = hasMutedDoubt ? "an alarm is muted" : usage.isProtected() ? PROTECTED : usage.words();
+    String state =
+        hasMutedDoubt ? "an alarm is muted" : usage.isProtected() ? PROTECTED : usage.words();
 
     Optional<ClusterSummary> summary =
         cluster
@@ -143,7 +143,12 @@ public record Headline(Level level, String line, boolean quotesProblem, boolean 
     List<AsJson> also =
         lines.stream()
             .skip(quotesProblem ? 1 : 0)
-            .map(it -> split((it.problem().isMuted() ? "muted: " : "") + it.labelled(), it.problem(), List.of()))
+            .map(
+                it ->
+                    split(
+                        (it.problem().isMuted() ? "muted: " : "") + it.labelled(),
+                        it.problem(),
+                        List.of()))
             .toList();
     return quotesProblem
         ? split(line, lines.getFirst().problem(), also)

@@ -74,7 +74,9 @@ public interface HostKnowledge {
   /** Returns the live processes that have leases of the daemon. */
   List<HolderSnapshot> holders();
 
-  /** Returns the problems that are known without the leases of other hosts, the most urgent first. */
+  /**
+   * Returns the problems that are known without the leases of other hosts, the most urgent first.
+   */
   List<Problem> problems(StoreReport store, Instant now);
 
   /** Says what this host uses the store for. */

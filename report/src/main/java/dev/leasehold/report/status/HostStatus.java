@@ -198,7 +198,9 @@ public final class HostStatus {
   /** Returns the first line of {@code status} for the result of {@link #problems}. */
   public Headline headline(List<Problem> problems) {
     Optional<Report> cluster =
-        report().filter(it -> store.fault().isEmpty() && it.hasStoreAt(store.address().lockspacePath()));
+        report()
+            .filter(
+                it -> store.fault().isEmpty() && it.hasStoreAt(store.address().lockspacePath()));
     return Headline.of(usage(), problems, cluster);
   }
 

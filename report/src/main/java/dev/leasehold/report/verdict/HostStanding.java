@@ -164,8 +164,8 @@ public record HostStanding(
     String by = ClockTime.of(latest, now);
     if (latest.isBefore(now)) {
       return notReady(
-          "this host is still joining the lease directory, which should have ended at " + by,
-          "check the storage, and the daemon's log: journalctl -u leasehold")
+              "this host is still joining the lease directory, which should have ended at " + by,
+              "check the storage, and the daemon's log: journalctl -u leasehold")
           .withSeverity(Severity.WARNING);
     }
     return notReady(
@@ -279,8 +279,7 @@ public record HostStanding(
             isOne ? "it" : "them", name, ShellWord.of("/run/libvirt/qemu/" + guest + ".pid"));
   }
 
-  private static Problem stopped(
-      StopOutcome fate, HolderNames guests, Instant at, Instant now) {
+  private static Problem stopped(StopOutcome fate, HolderNames guests, Instant at, Instant now) {
     boolean hasEnded = fate == StopOutcome.ENDED;
     String cause =
         "%s %s %s, when the leases of this host were lost"

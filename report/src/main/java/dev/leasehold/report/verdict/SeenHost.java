@@ -452,7 +452,8 @@ public record SeenHost(
       String start = "start " + others.pronoun() + (isBack ? "" : " on another host");
       problems.add(
           problem(ProblemKind.GUESTS_DOWN, describeUnresponsive(free, hosts, now))
-              .with(Field.REMEDY, age.isDead() ? afterDeath(start, hosts) : isBack ? "" : fenced()));
+              .with(
+                  Field.REMEDY, age.isDead() ? afterDeath(start, hosts) : isBack ? "" : fenced()));
     }
     return problems;
   }

@@ -2,7 +2,8 @@
 package dev.leasehold.report.verdict;
 
 /**
- * What this host uses a lease store for. {@code status} begins with these words if nothing is wrong.
+ * What this host uses a lease store for. {@code status} begins with these words if nothing is
+ * wrong.
  *
  * @param isProtected whether this host renews leases, which protect the disks of its holders
  */

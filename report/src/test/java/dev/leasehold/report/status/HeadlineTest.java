@@ -46,7 +46,12 @@ class HeadlineTest {
   @Test
   void aHealthyClusterCanLoseAnyHost() {
     assertThat(headline(State.RUNNING, Ha.ON))
-        .isEqualTo(new Headline(Level.OK, "protected: all 2 guests run, and the cluster can lose any one host", false, true));
+        .isEqualTo(
+            new Headline(
+                Level.OK,
+                "protected: all 2 guests run, and the cluster can lose any one host",
+                false,
+                true));
     assertThat(headline(State.RUNNING, Ha.OFF).line()).endsWith("host, but 1 guest has no HA");
     assertThat(headline(State.STOPPED, Ha.ON).line()).contains("the only started guest runs");
   }
@@ -62,7 +67,10 @@ class HeadlineTest {
   @Test
   void lostCoverIsNamedEvenIfItIsOnlyANotice() {
     Problem notice =
-        ProblemKind.HOST_LOSS_NOT_COVERED.problem().with(Field.HOST, "kvm1").withSeverity(Severity.NOTICE);
+        ProblemKind.HOST_LOSS_NOT_COVERED
+            .problem()
+            .with(Field.HOST, "kvm1")
+            .withSeverity(Severity.NOTICE);
     Headline headline = headline(State.RUNNING, Ha.BLOCKED, notice);
     assertThat(headline.line()).endsWith("the cluster cannot lose host kvm1 or kvm2");
     assertThat(headline.level()).isEqualTo(Level.OK);
@@ -72,7 +80,9 @@ class HeadlineTest {
   void aHostWithoutHaMayHaveFurtherGuests() {
     Problem without = ProblemKind.HOST_WITHOUT_HA.problem().with(Field.HOST, "kvm3");
     assertThat(headline(State.RUNNING, Ha.ON, without).line())
-        .isEqualTo("protected, with 1 warning: all 2 known guests run, and the cluster cannot lose host kvm3");
+        .isEqualTo(
+            "protected, with 1 warning: all 2 known guests run, and the cluster cannot lose host"
+                + " kvm3");
   }
 
   @Test

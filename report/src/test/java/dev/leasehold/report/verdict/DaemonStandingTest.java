@@ -98,7 +98,8 @@ class DaemonStandingTest {
     HostStanding risk = standing(space("disks", Health.AT_RISK, 45));
     assertThat(new DaemonStanding(risk, List.of(), reported).problems(NOW))
         .map(Problem::kind)
-        .containsExactly(ProblemKind.SPLIT_BRAIN, ProblemKind.LEASE_AT_RISK, ProblemKind.GUEST_DOWN);
+        .containsExactly(
+            ProblemKind.SPLIT_BRAIN, ProblemKind.LEASE_AT_RISK, ProblemKind.GUEST_DOWN);
   }
 
   @Test

@@ -79,8 +79,7 @@ class RecordedGuestsTest {
     String coming =
         "host kvm1 is unresponsive; the failover of guest web begins at %s, unless that host is back by then"
             .formatted(ClockTime.of(at, at));
-    assertThat(status(kvm1(Liveness.UNRESPONSIVE, 50), "web"))
-        .isEqualTo(coming + "\n");
+    assertThat(status(kvm1(Liveness.UNRESPONSIVE, 50), "web")).isEqualTo(coming + "\n");
     assertThat(status(kvm1(Liveness.UNRESPONSIVE, 90), "web"))
         .isEqualTo(
             "GUESTS DOWN: " + coming + "; if you know that it is off: leasehold fenced kvm1\n");

@@ -62,7 +62,9 @@ class EventsTest {
       }
       follower.awaitOut("guests of this host can get leases");
       Waiting.until(
-          "the last event to be told", Cli.TIMEOUT, () -> Files.readString(told).contains("ok lease_lost"));
+          "the last event to be told",
+          Cli.TIMEOUT,
+          () -> Files.readString(told).contains("ok lease_lost"));
       List<String> notified = Files.readAllLines(told);
       assertThat(notified.getFirst())
           .matches(

@@ -71,7 +71,11 @@ class FenceCommandTest {
       Cli victim = box.daemon(List.of(), 7, Sandbox.IO_TIMEOUT, "-w", "0", "-e", "kvm7");
       Cli guest = box.holder(disk);
       box.pollUntil(
-          text -> text.contains("exclusive"), "status", "--all", "--lease-dir", box.leases().toString());
+          text -> text.contains("exclusive"),
+          "status",
+          "--all",
+          "--lease-dir",
+          box.leases().toString());
       Path asked = box.newFile("asked");
       // The power switch of that machine, which fails at the first try.
       String off =
@@ -116,7 +120,11 @@ class FenceCommandTest {
       Cli stranger = box.daemon(List.of(), 7, Sandbox.IO_TIMEOUT, "-w", "0", "-e", "mailserver");
       box.holder(disk);
       box.pollUntil(
-          text -> text.contains("exclusive"), "status", "--all", "--lease-dir", box.leases().toString());
+          text -> text.contains("exclusive"),
+          "status",
+          "--all",
+          "--lease-dir",
+          box.leases().toString());
       Path asked = box.newFile("asked");
       Sandbox two = box.otherMachine("two");
       Cli second = daemon(two, 2, "touch " + asked);
@@ -138,7 +146,11 @@ class FenceCommandTest {
       Cli old = box.daemon(List.of(), 7, Sandbox.IO_TIMEOUT, "-w", "0", "-e", "kvm7");
       box.holder(disk);
       box.pollUntil(
-          text -> text.contains("exclusive"), "status", "--all", "--lease-dir", box.leases().toString());
+          text -> text.contains("exclusive"),
+          "status",
+          "--all",
+          "--lease-dir",
+          box.leases().toString());
       old.signal("STOP");
       Path asked = box.newFile("asked");
       Sandbox two = box.otherMachine("two");

@@ -64,7 +64,9 @@ class FullStorageTest {
       Waiting.until(
           "the end to be notified",
           Cli.TIMEOUT,
-          () -> Files.readAllLines(told).containsAll(List.of("ok storage_full", "ok storage_nearly_full")));
+          () ->
+              Files.readAllLines(told)
+                  .containsAll(List.of("ok storage_full", "ok storage_nearly_full")));
       assertThat(Files.readAllLines(told))
           .filteredOn(event -> event.endsWith("_full"))
           .startsWith("warning storage_nearly_full", "error storage_full")

@@ -71,7 +71,8 @@ class ManyGuestsDownTest {
       String dir = box.leases().toString();
       String[] json = {"status", "--no-wait", "--json", "--lease-dir", dir};
       JsonNode real =
-          Json.parse(box.pollUntil(out -> out.contains("\"deleted_guests\""), json), JsonNode.class);
+          Json.parse(
+              box.pollUntil(out -> out.contains("\"deleted_guests\""), json), JsonNode.class);
       assertThat(ReportJson.parse(Json.line(real.get("report"))).problems()).isEmpty();
 
       Path replacement = box.directory().resolve("sanlock-one/test.sock");
@@ -81,7 +82,8 @@ class ManyGuestsDownTest {
           replacement, replacement.resolveSibling("report.sock"), StandardCopyOption.ATOMIC_MOVE);
 
       String status =
-          box.pollUntil(out -> out.contains("DOWN"), "status", "--all", "--no-wait", "--lease-dir", dir);
+          box.pollUntil(
+              out -> out.contains("DOWN"), "status", "--all", "--no-wait", "--lease-dir", dir);
       for (int i = 0; i < GUESTS; i++) {
         assertThat(status).contains(sentence(i) + "\n");
       }

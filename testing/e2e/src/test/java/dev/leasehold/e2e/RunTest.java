@@ -242,8 +242,12 @@ class RunTest {
       for (Cli run : runs) {
         run.awaitOut("started");
       }
-      String status = box.start("status", "--all", "--lease-dir", box.leases().toString()).expect(0).out();
-      assertThat(StatusOutputs.hostRows(status).stream().filter(line -> !line.contains(" left ")).map(line -> line.split(" ", 2)[0]))
+      String status =
+          box.start("status", "--all", "--lease-dir", box.leases().toString()).expect(0).out();
+      assertThat(
+              StatusOutputs.hostRows(status).stream()
+                  .filter(line -> !line.contains(" left "))
+                  .map(line -> line.split(" ", 2)[0]))
           .hasSize(3)
           .doesNotHaveDuplicates();
     }

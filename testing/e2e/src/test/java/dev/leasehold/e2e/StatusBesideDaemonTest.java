@@ -93,7 +93,9 @@ class StatusBesideDaemonTest {
       assertThat(host(seen, 5).get("renewed_seconds_ago")).isNotNull();
 
       // Between two looks of the daemon a host may have renewed twice: then it is watched.
-      assertThat(box.pollUntil(out -> ALIVE.matcher(out).find(), "status", "--all", "--lease-dir", dir))
+      assertThat(
+              box.pollUntil(
+                  out -> ALIVE.matcher(out).find(), "status", "--all", "--lease-dir", dir))
           .containsPattern("this host        host id 5, renewed [0-9]+ s ago, its leases are good")
           .contains("watchdog         NONE (-w 0): nothing resets this host\n")
           .containsPattern("\n5 +alive +[0-9]+ s ago +2 s +\\S+ \\(here\\)\n")

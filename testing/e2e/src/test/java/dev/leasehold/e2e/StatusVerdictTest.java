@@ -98,7 +98,9 @@ class StatusVerdictTest {
           .startsWith("NOT PROTECTED: no guest can be started: ")
           .endsWith("; give this host another host id, or stop the other host");
       machine.pollUntil(
-          out -> out.contains("warning  daemon: no guest can be started: ") && out.contains("is in use by host kvm1"),
+          out ->
+              out.contains("warning  daemon: no guest can be started: ")
+                  && out.contains("is in use by host kvm1"),
           "check",
           "--config",
           "" + two.configuration());

@@ -182,7 +182,10 @@ class HighAvailabilityTest {
       lab.await(
           host,
           "the end of the outage",
-          () -> lab.log(host).matches("(?s).*event=storage_outage .*event=resolved problem=storage_outage .*"));
+          () ->
+              lab.log(host)
+                  .matches(
+                      "(?s).*event=storage_outage .*event=resolved problem=storage_outage .*"));
       assertThat(events(host))
           .extracting(event -> event.path("event").asText())
           .containsSubsequence("storage_outage", "resolved")

@@ -51,7 +51,15 @@ class OrdinaryDayTest {
     day.guest("old");
     libvirtAsks(day, false);
     day.start("a", "old");
-    day.lab().await("a", "the guest without leases", () -> day.lab().query("a", "status").output().contains("guest old runs here without leases"));
+    day.lab()
+        .await(
+            "a",
+            "the guest without leases",
+            () ->
+                day.lab()
+                    .query("a", "status")
+                    .output()
+                    .contains("guest old runs here without leases"));
     awaitStatus(day, "a", "NOT PROTECTED: ");
     assertThat(day.lab().query("a", "status", "--monitor").failed().output()).contains("CRITICAL");
     libvirtAsks(day, true);
