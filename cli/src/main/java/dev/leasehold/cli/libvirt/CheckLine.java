@@ -34,12 +34,11 @@ record CheckLine(Label level, String topic, String words, Optional<String> remed
     List<Problem> found = CheckResult.problems(probed);
     List<Problem> others =
         ofHost.stream()
-            .map(CheckLine::weighed)
-            .filter(known -> found.stream().noneMatch(probe -> covers(probe, known)))
+            .filter(known -> found.stream().noneMatch(probe -> covers(probe, weighed(known))))
             .toList();
     List<CheckLine> lines = new ArrayList<>();
     for (ProblemText.Line line : ProblemText.lines(others)) {
-      Problem problem = line.problem();
+      Problem problem = weighed(line.problem());
       String words =
           problem.kind() == ProblemKind.HOST_UNPROTECTED ? line.labelled() : line.sentence();
       lines.add(entry(problem, words, "", problem.isMuted(), accepted));
