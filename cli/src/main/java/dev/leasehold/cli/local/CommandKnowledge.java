@@ -14,9 +14,9 @@ import dev.leasehold.report.hostdaemon.DaemonInquiry.Responsiveness;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.status.HostKnowledge;
 import dev.leasehold.report.status.StoreReport;
+import dev.leasehold.report.verdict.LeaseUsage;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.report.verdict.StopOutcomes;
-import dev.leasehold.report.verdict.Usage;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -118,7 +118,7 @@ final class CommandKnowledge implements HostKnowledge {
   }
 
   @Override
-  public Usage usage(StoreReport store) {
+  public LeaseUsage usage(StoreReport store) {
     return withRuns(store).usage();
   }
 

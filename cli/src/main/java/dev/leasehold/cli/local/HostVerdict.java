@@ -17,9 +17,9 @@ import dev.leasehold.report.hostdaemon.DaemonAnswer;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.verdict.DaemonStanding;
 import dev.leasehold.report.verdict.HostAge;
+import dev.leasehold.report.verdict.LeaseUsage;
 import dev.leasehold.report.verdict.ProblemList;
 import dev.leasehold.report.verdict.SeenHost;
-import dev.leasehold.report.verdict.Usage;
 import dev.leasehold.run.local.RunRecord;
 import java.time.Instant;
 import java.util.Comparator;
@@ -33,8 +33,8 @@ import java.util.stream.Stream;
  *
  * @param problems the most urgent problem comes first
  */
-record HostVerdict(Usage usage, List<Problem> problems) {
-  static final HostVerdict WITHOUT_DAEMON = new HostVerdict(Usage.WITHOUT_DAEMON, List.of());
+record HostVerdict(LeaseUsage usage, List<Problem> problems) {
+  static final HostVerdict WITHOUT_DAEMON = new HostVerdict(LeaseUsage.WITHOUT_DAEMON, List.of());
 
   private static final HostVerdict NO_DAEMON =
       failing(
@@ -43,7 +43,7 @@ record HostVerdict(Usage usage, List<Problem> problems) {
               .because("the daemon does not run, so no guest can be started here"));
 
   private static HostVerdict failing(Problem problem) {
-    return new HostVerdict(Usage.NOT_RENEWING, List.of(problem));
+    return new HostVerdict(LeaseUsage.NOT_RENEWING, List.of(problem));
   }
 
   private static HostVerdict failing(ProblemKind kind, String cause, String remedy) {
@@ -51,7 +51,7 @@ record HostVerdict(Usage usage, List<Problem> problems) {
   }
 
   private static HostVerdict healthy(boolean isProtected, String words) {
-    return new HostVerdict(new Usage(isProtected, words), List.of());
+    return new HostVerdict(new LeaseUsage(isProtected, words), List.of());
   }
 
   /** Returns the line of the most urgent {@linkplain Problem#isDanger danger} that is not muted. */

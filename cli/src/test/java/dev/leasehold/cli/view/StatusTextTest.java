@@ -27,7 +27,7 @@ import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.Headline;
-import dev.leasehold.report.verdict.Usage;
+import dev.leasehold.report.verdict.LeaseUsage;
 import dev.leasehold.run.local.RunRecord;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -145,7 +145,7 @@ class StatusTextTest {
     for (int i = 0; i < 12; i++) {
       problems.add(ProblemKind.RECORD_FAILS.problem().because("r" + i).with(Field.SINCE, now));
     }
-    Headline headline = Headline.of(new Usage(true, "protected"), problems, Optional.empty());
+    Headline headline = Headline.of(new LeaseUsage(true, "protected"), problems, Optional.empty());
     String time = ClockTime.of(now, now);
 
     assertThat(ProblemLines.of(problems, headline, false, now))

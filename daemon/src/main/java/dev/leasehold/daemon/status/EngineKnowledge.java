@@ -23,9 +23,9 @@ import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.status.HostKnowledge;
 import dev.leasehold.report.status.StoreReport;
+import dev.leasehold.report.verdict.LeaseUsage;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.report.verdict.StopOutcomes;
-import dev.leasehold.report.verdict.Usage;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -150,7 +150,7 @@ final class EngineKnowledge implements HostKnowledge {
   }
 
   @Override
-  public Usage usage(StoreReport store) {
+  public LeaseUsage usage(StoreReport store) {
     return daemon.standing(state, facts, store.hangs()).usage();
   }
 

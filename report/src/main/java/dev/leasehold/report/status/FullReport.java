@@ -6,8 +6,8 @@ import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
+import dev.leasehold.report.verdict.LeaseUsage;
 import dev.leasehold.report.verdict.StopOutcome;
-import dev.leasehold.report.verdict.Usage;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -31,7 +31,7 @@ import java.util.Set;
 public record FullReport(
     DaemonState daemon,
     Optional<Report> report,
-    Usage usage,
+    LeaseUsage usage,
     Headline headline,
     List<Problem> problems,
     StoreReport store,

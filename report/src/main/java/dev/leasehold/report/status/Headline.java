@@ -6,7 +6,7 @@ import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.ProblemText.Line;
 import dev.leasehold.report.Report;
-import dev.leasehold.report.verdict.Usage;
+import dev.leasehold.report.verdict.LeaseUsage;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -62,7 +62,7 @@ public record Headline(Level level, String line, boolean quotesProblem, boolean 
    *
    * @param cluster the report with all guests; empty if the lease store cannot be read now
    */
-  public static Headline of(Usage usage, List<Problem> problems, Optional<Report> cluster) {
+  public static Headline of(LeaseUsage usage, List<Problem> problems, Optional<Report> cluster) {
     List<Line> urgent =
         ordered(problems).stream().filter(it -> levelOf(it.problem()) != Level.OK).toList();
     Level level = urgent.isEmpty() ? Level.OK : levelOf(urgent.getFirst().problem());

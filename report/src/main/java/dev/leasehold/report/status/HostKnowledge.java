@@ -9,9 +9,9 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.report.LossReport;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonReport;
+import dev.leasehold.report.verdict.LeaseUsage;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.report.verdict.StopOutcomes;
-import dev.leasehold.report.verdict.Usage;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -80,7 +80,7 @@ public interface HostKnowledge {
   List<Problem> problems(StoreReport store, Instant now);
 
   /** Says what this host uses the store for. */
-  Usage usage(StoreReport store);
+  LeaseUsage usage(StoreReport store);
 
   /** Returns the daemon's guests and problems; empty unless a daemon of Leasehold answers. */
   default Optional<Report> report() {

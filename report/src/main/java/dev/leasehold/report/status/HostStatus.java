@@ -21,11 +21,11 @@ import dev.leasehold.report.status.StoreReport.Fault;
 import dev.leasehold.report.status.StoreScanner.Head;
 import dev.leasehold.report.status.StoreScanner.Scan;
 import dev.leasehold.report.verdict.HostStanding;
+import dev.leasehold.report.verdict.LeaseUsage;
 import dev.leasehold.report.verdict.ProblemList;
 import dev.leasehold.report.verdict.RecordedGuests;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.report.verdict.StoreLeases;
-import dev.leasehold.report.verdict.Usage;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -183,7 +183,7 @@ public final class HostStatus {
   }
 
   /** Says what this host uses the store for. */
-  public Usage usage() {
+  public LeaseUsage usage() {
     return host.usage(store);
   }
 
@@ -220,8 +220,8 @@ public final class HostStatus {
 
   /** Whether a problem of this host's lockspace already tells why the store was not read. */
   private boolean isFaultExplained() {
-    Usage usage = usage();
-    return usage.isProtected() ? store.hangs() : usage.equals(Usage.NOT_RENEWING);
+    LeaseUsage usage = usage();
+    return usage.isProtected() ? store.hangs() : usage.equals(LeaseUsage.NOT_RENEWING);
   }
 
   /**

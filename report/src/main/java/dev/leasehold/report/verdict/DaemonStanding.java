@@ -118,12 +118,12 @@ public record DaemonStanding(
   }
 
   /** Says whether the holders in all lockspaces are protected, and names those of the first. */
-  public Usage usage() {
+  public LeaseUsage usage() {
     HostStanding first = needsDisks() ? disks : others.getFirst();
     String holders = first.holders().isEmpty() ? "" : ": " + first.holders().describe();
     return first.protects() && others.stream().allMatch(HostStanding::protects)
-        ? new Usage(true, "protected" + holders)
-        : Usage.NOT_RENEWING;
+        ? new LeaseUsage(true, "protected" + holders)
+        : LeaseUsage.NOT_RENEWING;
   }
 
   /**

@@ -12,14 +12,14 @@ import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.Report.Guest.Ha;
 import dev.leasehold.report.Report.Guest.State;
 import dev.leasehold.report.status.Headline.Level;
-import dev.leasehold.report.verdict.Usage;
+import dev.leasehold.report.verdict.LeaseUsage;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class HeadlineTest {
-  private static final Usage USAGE = new Usage(true, "protected: guest db");
+  private static final LeaseUsage USAGE = new LeaseUsage(true, "protected: guest db");
   private static final Problem DOWN =
       ProblemKind.GUEST_DOWN.problem().with(Field.GUEST, "web").with(Field.HOST, "kvm2");
   private static final Problem SLOW = ProblemKind.STORAGE_SLOW.problem();

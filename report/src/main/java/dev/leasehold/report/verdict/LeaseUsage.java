@@ -7,11 +7,12 @@ package dev.leasehold.report.verdict;
  *
  * @param isProtected whether this host renews leases, which protect the disks of its holders
  */
-public record Usage(boolean isProtected, String words) {
+public record LeaseUsage(boolean isProtected, String words) {
   /** This host should use the store, and one of its problems says why it renews no lease there. */
-  public static final Usage NOT_RENEWING = new Usage(false, "this host does not renew its leases");
+  public static final LeaseUsage NOT_RENEWING =
+      new LeaseUsage(false, "this host does not renew its leases");
 
   /** No daemon uses the store, and none has to. */
-  public static final Usage WITHOUT_DAEMON =
-      new Usage(false, "no daemon of this host uses this directory");
+  public static final LeaseUsage WITHOUT_DAEMON =
+      new LeaseUsage(false, "no daemon of this host uses this directory");
 }
