@@ -137,7 +137,7 @@ public final class MuteCommand extends Subcommand {
     }
     Mute mute = Mute.of(chosen(problems), now.truncatedTo(ChronoUnit.SECONDS));
     mutes.removeIf(it -> it.kind() == mute.kind() && it.subject().equals(mute.subject()));
-    // A mute that is unused here may still be in use on another host, so it goes only for room.
+    // Another host may still use a mute that is unused here, so it is dropped only to make room.
     List<Mute> unused =
         new ArrayList<>(
             mutes.stream().filter(it -> problems.stream().noneMatch(it::isOf)).toList());

@@ -16,7 +16,7 @@ import java.util.stream.Stream;
  */
 record WhyAnswer(Level level, String words, Optional<String> remedy, List<WhyAnswer> also) {
 
-  /** How much speaks against a start of the guest or a use of the disk, the most last. */
+  /** How serious the obstacle to starting the guest or using the disk is, the worst last. */
   enum Level {
     OK,
     WARNING,

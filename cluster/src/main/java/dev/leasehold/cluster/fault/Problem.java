@@ -25,7 +25,7 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     WARNING,
     /** It cannot be found out whether the disks of guests are protected. */
     UNKNOWN,
-    /** The disks of guests are not protected, or guests cannot be started. */
+    /** The disks of guests are not protected, or guests are down or cannot be started. */
     CRITICAL
   }
 

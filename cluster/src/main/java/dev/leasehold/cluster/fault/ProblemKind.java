@@ -127,7 +127,7 @@ public enum ProblemKind {
   /** The guests of an unresponsive host without a watchdog wait until it is fenced. */
   FENCING_NEEDED(Severity.CRITICAL),
 
-  /** An unresponsive host has guests that are not failing over, as those without HA. */
+  /** An unresponsive host has guests that are not failing over, such as guests without HA. */
   NO_FAILOVER(Severity.CRITICAL),
 
   /** An unresponsive host has the leases of holders of which the cluster keeps no record. */

@@ -182,7 +182,7 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
     return problem;
   }
 
-  /** Whether an event is sent. Sending the command's own failure could cause that failure again. */
+  /** Whether an event is to be sent. Sending the command's own failure could repeat it. */
   public static boolean wants(DaemonEvent event) {
     return event.notifies() && !event.topic().equals(ProblemKind.NOTIFY_FAILS.text());
   }

@@ -19,7 +19,7 @@ public final class DeliveryMark {
   private final JournalFile file;
   private final Consumer<String> warning;
 
-  /** Leads from the last old alarm that a new command gets past the old events that it does not. */
+  /** Maps the last open alarm to the last old event, so that the first mark covers both. */
   private Map<DaemonEvent, DaemonEvent> skipped = Map.of();
 
   /**
