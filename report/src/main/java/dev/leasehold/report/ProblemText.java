@@ -467,7 +467,10 @@ public final class ProblemText {
     return switch (problem.kind()) {
       case RENEWAL_FAILED, LEASE_AT_RISK, STORAGE_OUTAGE ->
           "this host renews its leases" + in + " again";
-      case LEASE_LOST, JOIN_FAILED -> "guests of this host can get leases" + in + " again";
+      case JOIN_FAILED -> "guests of this host can get leases" + in + " again";
+      case LEASE_LOST ->
+          "guests of this host can get leases%s again; those without HA stay stopped until you start them"
+              .formatted(in);
       case STORAGE_FULL, STORAGE_NEARLY_FULL ->
           "the storage of " + subject + " has free space again";
       case STORAGE_SPLIT -> "the split of the storage from host " + subject + " has ended";

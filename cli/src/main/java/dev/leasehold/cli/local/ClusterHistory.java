@@ -3,6 +3,7 @@ package dev.leasehold.cli.local;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import dev.leasehold.cluster.config.LastStart;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HostPorts;
@@ -169,7 +170,8 @@ public record ClusterHistory(List<ClusterHistory.Entry> entries, Optional<String
    */
   private static boolean isEcho(Entry entry, Map<String, Entry> last) {
     String problem = entry.event.fact(DaemonEvent.ABOUT);
-    Entry before = problem.isEmpty() ? null : last.put(problem, entry);
+    boolean isSeenByAll = entry.event.topic().equals(ProblemKind.GUEST_DOWN.text());
+    Entry before = problem.isEmpty() || !isSeenByAll ? null : last.put(problem, entry);
     return before != null
         && !before.host.equals(entry.host)
         && before.event.isEnd() == entry.event.isEnd();

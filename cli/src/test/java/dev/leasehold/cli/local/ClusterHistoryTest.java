@@ -150,7 +150,14 @@ class ClusterHistoryTest {
 
   @Test
   void aProblemThatAllHostsRecordIsShownOnceForItsGuest() throws IOException {
-    Map<String, Object> facts = Map.of("guest", "web1", DaemonEvent.ABOUT, "guest_down web1");
+    Map<String, Object> facts =
+        Map.of(
+            "guest",
+            "web1",
+            DaemonEvent.ABOUT,
+            "guest_down web1",
+            DaemonEvent.PROBLEM,
+            "guest_down");
     for (int host = 2; host < 12; host++) {
       publish(
           "kvm" + host,
@@ -162,6 +169,18 @@ class ClusterHistoryTest {
     assertThat(merged().ofGuest("web1").entries())
         .extracting(it -> it.event().message())
         .containsExactly("down", "over");
+  }
+
+  @Test
+  void aGuestWithoutLeasesIsShownForEachHostThatRunsIt() throws IOException {
+    String kind = "guest_without_leases";
+    Map<String, Object> facts = Map.of("guest", "web1", DaemonEvent.ABOUT, kind + " web1");
+    publish("kvm2", new DaemonEvent(START.plusSeconds(1), kind, "LS", facts, "on kvm2"));
+    publish("kvm3", new DaemonEvent(START.plusSeconds(2), kind, "LS", facts, "on kvm3"));
+
+    assertThat(merged().ofGuest("web1").entries())
+        .extracting(it -> it.event().message())
+        .containsExactly("on kvm2", "on kvm3");
   }
 
   private static DaemonEvent event(int second) {

@@ -41,6 +41,7 @@ public final class Facts {
           Field.STORE,
           Field.SERVICE,
           Field.SETTINGS,
+          Field.VALUE,
           Field.PID,
           Field.HALT,
           Field.SINCE);

@@ -13,7 +13,6 @@ import dev.leasehold.daemon.log.SlowQueue;
 import dev.leasehold.lease.Clock;
 import java.io.IOException;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -39,9 +38,6 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
 
   /** Events that are older than this, as after a command that hung, wait behind newer events. */
   private static final Duration MAX_EVENT_AGE = Duration.ofMinutes(10);
-
-  /** For how long an event is retried. */
-  private static final Duration RETRY_PERIOD = Duration.ofHours(6);
 
   private static final Duration FIRST_PAUSE = Duration.ofSeconds(10);
 
@@ -69,9 +65,6 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
 
   private volatile Consumer<DaemonEvent> caughtUp = _ -> {};
 
-  /** Until this time, no event is given up for its age. */
-  private volatile Instant keepsAllUntil = Instant.MIN;
-
   private Duration pause = FIRST_PAUSE;
   private volatile Optional<Problem> problem = Optional.empty();
 
@@ -90,13 +83,12 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
   }
 
   /**
-   * Prepares for the events of earlier daemons, which are retried however long the host was off.
+   * Reports the progress of deliveries, from which the next daemon resumes.
    *
    * @param listener takes the newest event whenever a delivery leaves none unsent; must not block
    */
   void resume(Consumer<DaemonEvent> listener) {
     caughtUp = listener;
-    keepsAllUntil = clock.wallTime().plus(RETRY_PERIOD);
   }
 
   /**
@@ -139,15 +131,17 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
     return event.level() == System.Logger.Level.ERROR;
   }
 
-  /** Gives up what is too old or too much. The newest event always gets its attempt. */
+  /**
+   * Gives up the least important subjects if too many wait. The newest event always gets its
+   * attempt.
+   */
   private void giveUpSurplus() {
     Comparator<List<DaemonEvent>> byImportance =
         Comparator.comparing((List<DaemonEvent> it) -> newest.equals(Optional.of(it.getLast())))
             .thenComparing(it -> isError(it.getFirst()))
             .thenComparing(it -> it.getLast().at());
     for (List<DaemonEvent> events : unsent.values().stream().sorted(byImportance).toList()) {
-      boolean isOld = age(events.getLast()).compareTo(RETRY_PERIOD) > 0;
-      if (unsent.size() > MAX_UNSENT || (isOld && clock.wallTime().isAfter(keepsAllUntil))) {
+      if (unsent.size() > MAX_UNSENT) {
         undelivered += events.size();
         unsent.remove(events.getLast().about());
       }

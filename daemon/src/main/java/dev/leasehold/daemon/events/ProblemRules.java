@@ -69,7 +69,7 @@ public final class ProblemRules {
   /** Returns the number of guests that have lost their cover; 0 for any other problem. */
   static int extent(Problem problem) {
     String number = problem.get(Field.VALUE);
-    return problem.kind() == ProblemKind.HOST_LOSS_NOT_COVERED && !number.isEmpty()
+    return problem.kind() == ProblemKind.HOST_LOSS_NOT_COVERED && number.matches("[0-9]{1,9}")
         ? Integer.parseInt(number)
         : 0;
   }

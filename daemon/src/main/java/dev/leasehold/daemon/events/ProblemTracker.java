@@ -87,6 +87,9 @@ public final class ProblemTracker {
     /** A greater {@linkplain ProblemRules#extent extent} is worth a notification, too. */
     private int notifiedExtent;
 
+    /** When the problem last had the notified extent, or a greater one. */
+    private long extentSeenAt;
+
     /** The cause that this daemon has last recorded or restated. */
     private Optional<String> cause = Optional.empty();
 
@@ -101,6 +104,15 @@ public final class ProblemTracker {
       this.since = since;
       this.hold = hold;
       this.risenAt = now;
+    }
+
+    /** A problem that has shrunk for good is notified again when it grows. */
+    void followExtent(Problem found, long now) {
+      int extent = ProblemRules.extent(found);
+      if (extent >= notifiedExtent || now - extentSeenAt > FLAPPING.toNanos()) {
+        notifiedExtent = Math.min(notifiedExtent, extent);
+        extentSeenAt = now;
+      }
     }
 
     boolean isExceededBy(Problem found) {
@@ -143,6 +155,7 @@ public final class ProblemTracker {
         Course course = follow(problem.get());
         course.isInherited = true;
         course.isRecorded = true;
+        course.notifiedExtent = ProblemRules.extent(problem.get());
         course.wasNotified = event.notifies();
         course.notified = event.notifies() ? problem.get().severity() : Severity.NOTICE;
       }
@@ -252,9 +265,7 @@ public final class ProblemTracker {
       course = new Course(problem, sinceOf(problem), Collections.min(List.of(hold, MAX_HOLD)), now);
       courses.put(key, course);
     }
-    if (course.isInherited) {
-      course.notifiedExtent = ProblemRules.extent(problem);
-    }
+    course.followExtent(problem, now);
     if ((problem.needsAttention() && !course.problem.needsAttention())
         || (course.isExceededBy(problem) && !course.isExceededBy(course.problem))) {
       course.risenAt = now;

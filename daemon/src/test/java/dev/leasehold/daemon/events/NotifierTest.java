@@ -168,9 +168,13 @@ class NotifierTest {
   }
 
   @Test
-  void whatIsOfYesterdayIsNotToldAnyMore() {
-    Notifier notifier = notifier("exit 1");
-    notifier.take(begin("lease_lost", "critical", "lost", 7 * 60), 0);
-    assertThat(notifier.again()).isEmpty();
+  void anAlarmArrivesAfterAWeekendWithoutMail() throws Exception {
+    Notifier notifier = broken();
+    DaemonEvent lost = begin("lease_lost", "critical", "lost", 3 * 24 * 60);
+    notifier.take(lost, 0);
+    assertThat(notifier.again()).isPresent();
+    repair();
+    notifier.take(lost, 0);
+    assertThat(told()).singleElement().asString().startsWith("lost (this was at ");
   }
 }

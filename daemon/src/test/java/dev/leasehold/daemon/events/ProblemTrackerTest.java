@@ -122,6 +122,18 @@ class ProblemTrackerTest implements Clock {
   }
 
   @Test
+  void coverThatIsLostDuringARestartOrAfterARepairIsNotified() {
+    Problem one = ProblemKind.HOST_LOSS_NOT_COVERED.problem().with(Field.VALUE, 1);
+    poll(100, one);
+    tracker = newDaemon();
+    poll(100, one.with(Field.VALUE, 5));
+    assertThat(notified()).hasSize(2);
+    poll(3600, one);
+    poll(100, one.with(Field.VALUE, 4));
+    assertThat(notified()).hasSize(3);
+  }
+
+  @Test
   void aDrainWarnsAfterFourHoursEvenIfTheDaemonIsRestarted() {
     Problem drained = ProblemKind.HOST_DRAINED.problem().with(Field.HOST, "kvm2");
     poll(4 * 3600 - 60, drained);
