@@ -483,6 +483,9 @@ public final class ProblemText {
       case GUEST_HALTED -> "guest " + subject + " is no longer halted";
       case HOST_SILENT -> "host " + subject + " is back, or was fenced or retired";
       case HOST_OFFLINE -> "host " + subject + " is back, or was retired";
+      case FAILOVER_COMING -> "the wait for the failover from host " + subject + " is over";
+      case HOST_LOSS_NOT_COVERED ->
+          "host " + subject + " no longer runs HA guests that would not fail over";
       case HOST_UNFIT -> "host " + subject + " can start guests again";
       case HOST_DRAINED -> "host " + subject + " is no longer drained";
       default ->

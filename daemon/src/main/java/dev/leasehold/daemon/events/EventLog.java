@@ -37,6 +37,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -444,6 +445,18 @@ public final class EventLog implements LeaseListener {
   @Override
   public void gone(Name lockspace) {
     hosts.left(lockspace);
+  }
+
+  /**
+   * Records that a running guest has got a lease. A set-up does that to every guest, so only a
+   * later case is notified.
+   */
+  public void guestProtected(String guest, String message) {
+    Map<String, Object> facts = new LinkedHashMap<>(Map.of("guest", guest));
+    if (problems.isDaemonNew()) {
+      facts.put(DaemonEvent.QUIET, "set-up");
+    }
+    ofCluster(EventName.GUEST_PROTECTED, facts, message);
   }
 
   /** Records an event about the lease store's cluster, or about a guest of it. */

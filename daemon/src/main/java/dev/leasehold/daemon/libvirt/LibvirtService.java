@@ -150,7 +150,7 @@ public final class LibvirtService implements Service {
 
     @Override
     public void acquiredLate(Guest guest, String message) {
-      context.events().ofCluster(EventName.GUEST_PROTECTED, Map.of("guest", guest.name()), message);
+      context.events().guestProtected(guest.name(), message);
     }
 
     @Override

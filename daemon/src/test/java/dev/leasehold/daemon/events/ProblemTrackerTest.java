@@ -134,6 +134,19 @@ class ProblemTrackerTest implements Clock {
   }
 
   @Test
+  void aLateLeaseOfAGuestIsNotifiedOnlyAfterTheSetUp() {
+    EventLog events = new EventLog(this, (_, _) -> {});
+    events.guestProtected("web1", "has it now");
+    seconds += 600;
+    events.guestProtected("web2", "has it now");
+    assertThat(events.last())
+        .hasSize(2)
+        .filteredOn(DaemonEvent::notifies)
+        .extracting(event -> event.fact("guest"))
+        .containsExactly("web2");
+  }
+
+  @Test
   void aDrainWarnsAfterFourHoursEvenIfTheDaemonIsRestarted() {
     Problem drained = ProblemKind.HOST_DRAINED.problem().with(Field.HOST, "kvm2");
     poll(4 * 3600 - 60, drained);
