@@ -203,28 +203,40 @@ final class OrdinaryDay implements AutoCloseable {
     }
   }
 
+  /**
+   * Reads all counters in quick succession. If a migration switched over between the readings of
+   * its two processes, both would seem to have written in this scan and in the next.
+   */
   private Set<Writer> scan() {
-    Set<Writer> found = new HashSet<>();
+    Map<Path, String> hosts = new HashMap<>();
     for (String host : List.of("a", "b")) {
-      qemusOf(host).forEach(process -> scan(host, process, found));
+      qemusOf(host).forEach(process -> hosts.put(process, host));
     }
+    hosts.keySet().removeIf(process -> !hasWritten(process));
+    Set<Writer> found = new HashSet<>();
+    hosts.forEach(
+        (process, host) ->
+            DISK.matcher(read(process, "cmdline"))
+                .results()
+                .forEach(disk -> found.add(new Writer(host, disk.group()))));
     return found;
   }
 
-  private void scan(String host, Path process, Set<Writer> found) {
+  private boolean hasWritten(Path process) {
+    Matcher bytes = WRITTEN.matcher(read(process, "io"));
+    if (!bytes.find()) {
+      return false;
+    }
+    long now = Long.parseLong(bytes.group(1));
+    Long before = written.put(process, now);
+    return before != null && now > before;
+  }
+
+  private static String read(Path process, String file) {
     try {
-      Matcher bytes = WRITTEN.matcher(Files.readString(process.resolve("io")));
-      if (bytes.find()) {
-        long now = Long.parseLong(bytes.group(1));
-        Long before = written.put(process, now);
-        if (before != null && now > before) {
-          DISK.matcher(Files.readString(process.resolve("cmdline")))
-              .results()
-              .forEach(disk -> found.add(new Writer(host, disk.group())));
-        }
-      }
+      return Files.readString(process.resolve(file));
     } catch (IOException e) {
-      // It has ended.
+      return ""; // The process has ended.
     }
   }
 
