@@ -222,12 +222,17 @@ final class OrdinaryDay implements AutoCloseable {
     return found;
   }
 
+  /**
+   * Only QEMU's worker threads write to disks. Its main thread dirties pages of other files, even
+   * while it waits for an incoming migration, so its bytes do not count.
+   */
   private boolean hasWritten(Path process) {
-    Matcher bytes = WRITTEN.matcher(read(process, "io"));
-    if (!bytes.find()) {
+    Matcher all = WRITTEN.matcher(read(process, "io"));
+    Matcher main = WRITTEN.matcher(read(process, "task/" + process.getFileName() + "/io"));
+    if (!all.find() || !main.find()) {
       return false;
     }
-    long now = Long.parseLong(bytes.group(1));
+    long now = Math.max(0, Long.parseLong(all.group(1)) - Long.parseLong(main.group(1)));
     Long before = written.put(process, now);
     return before != null && now > before;
   }
