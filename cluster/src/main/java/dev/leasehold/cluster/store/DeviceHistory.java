@@ -118,7 +118,11 @@ record DeviceHistory(CatalogedRecords records, Clock clock) implements HistoryAr
         () -> new IOException("the lease device has no room for the history of another host"));
   }
 
-  /** Returns the first pages of the cells that are far enough from the catalog, from a cell on. */
+  /**
+   * Returns the first page of each cell that is far enough from the catalog.
+   *
+   * @param from the number of the cell at which the list begins, modulo {@link #CELLS}
+   */
   private static List<Integer> usableCells(OpenDevice device, long from)
       throws LeaseException, IOException {
     int lowest = device.firstPageBehindCatalog() + MARGIN_PAGES;

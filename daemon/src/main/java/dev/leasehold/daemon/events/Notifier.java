@@ -181,7 +181,7 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
     return event.notifies() && !event.topic().equals(ProblemKind.NOTIFY_FAILS.text());
   }
 
-  /** Runs the command, and returns why it has failed. */
+  /** Runs {@code notify_command}, and returns why it has failed; empty if it has succeeded. */
   private synchronized Optional<String> send(DaemonEvent event, String text) {
     String unit = "leasehold-notify-" + clock.bootNanos();
     try (ConfiguredCommand process =

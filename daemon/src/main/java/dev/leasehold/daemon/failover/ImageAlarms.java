@@ -86,7 +86,8 @@ final class ImageAlarms {
 
   /** Judges an image by the present result of {@link ImageProbe#inodeOf}. */
   boolean isRemoved(Image image, long inode) {
-    // An earlier daemon has raised the alarm, so the file that has this name now may be another.
+    // If an earlier daemon has reported the image as removed, the file at its path may be a
+    // replacement. So that file's inode must not be taken for the original's.
     if (!inodes.containsKey(image)
         && isOpen.test(image.named(ProblemKind.IMAGE_REMOVED.problem()))) {
       inodes.put(image, ImageProbe.MISSING);

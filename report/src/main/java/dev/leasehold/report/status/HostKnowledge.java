@@ -63,7 +63,7 @@ public interface HostKnowledge {
   /** Returns the losses of leases in this boot, in any lockspace, oldest first. */
   List<LossReport> losses();
 
-  /** Returns those losses whose stopped guests count as problems. */
+  /** Returns those losses of leases whose stopped guests count as problems. */
   default List<LossReport> judgedLosses() {
     return losses();
   }
