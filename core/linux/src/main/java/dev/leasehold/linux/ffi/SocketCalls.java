@@ -38,6 +38,7 @@ public final class SocketCalls {
   private static final int MSG_DONTWAIT = 0x40;
   private static final int MSG_NOSIGNAL = 0x4000;
   private static final int MSG_CMSG_CLOEXEC = 0x4000_0000;
+  private static final int SHUT_RD = 0;
   private static final int SHUT_WR = 1;
 
   private static final int SOL_SOCKET = 1;
@@ -232,6 +233,11 @@ public final class SocketCalls {
       MemorySegment.copy(from, offset, buffer, JAVA_BYTE, 0, length);
       return (int) callLong("send", socket, buffer.address(), length, MSG_DONTWAIT | MSG_NOSIGNAL);
     }
+  }
+
+  /** shutdown(2) of the receiving direction. A listening socket then refuses connections. */
+  public static int shutdownInput(int socket) {
+    return callInt("shutdown", socket, SHUT_RD);
   }
 
   /** shutdown(2) of the sending direction. */

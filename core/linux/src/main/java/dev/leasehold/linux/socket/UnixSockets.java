@@ -10,6 +10,7 @@ import dev.leasehold.linux.ffi.SocketCalls;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.SocketTimeoutException;
+import java.nio.channels.ClosedChannelException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -72,21 +73,25 @@ public final class UnixSockets implements AutoCloseable {
       FileSystemCalls.close(fd);
       throw e;
     }
-    return listener(fd);
+    return listener(fd, true);
   }
 
-  private StreamListener listener(int descriptor) {
+  private StreamListener listener(int descriptor, boolean isOwn) {
     // Refuse descriptors that clients send along. The class comment of StreamConnection says why.
     int _ = SocketCalls.refuseDescriptors(descriptor);
-    return new Listener(connection(descriptor), all);
+    return new Listener(connection(descriptor), all, isOwn);
   }
 
   private StreamConnection connection(int descriptor) {
     return new StreamConnection(descriptor, all);
   }
 
-  /** A listening socket, wrapped in a connection in order to use its way of waiting. */
-  private record Listener(StreamConnection socket, Set<StreamConnection> all)
+  /**
+   * A listening socket, wrapped in a connection in order to use its way of waiting.
+   *
+   * @param isOwn false if the socket is inherited, and must keep listening for the next process
+   */
+  private record Listener(StreamConnection socket, Set<StreamConnection> all, boolean isOwn)
       implements StreamListener {
 
     @Override
@@ -126,7 +131,15 @@ public final class UnixSockets implements AutoCloseable {
 
     @Override
     public void close() {
-      socket.close();
+      try (socket) {
+        if (isOwn) {
+          // A child process that is just being started has a copy of the descriptor, with which the
+          // socket would listen on, and keep its successor from the path.
+          int _ = socket.call(SocketCalls::shutdownInput);
+        }
+      } catch (ClosedChannelException e) {
+        // The listener was closed before.
+      }
     }
   }
 
@@ -207,7 +220,7 @@ public final class UnixSockets implements AutoCloseable {
     }
     Errno.check(
         SocketCalls.adoptDescriptor(descriptor), "descriptor " + descriptor + " cannot be used");
-    return listener(descriptor);
+    return listener(descriptor, false);
   }
 
   /** The path of a socket of this process; empty if it has none. */
