@@ -12,7 +12,9 @@ import dev.leasehold.storage.Block;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -26,6 +28,8 @@ import java.util.stream.Stream;
  *     BallotArea#isGivenBack})
  * @param sharers the hosts whose mode block says SHARED, except that owner, by ascending host id
  * @param ballot the newest ballot for a version that the leader record does not show
+ * @param newestBallots for each host id that has used the lease, the version of its last ballot. A
+ *     host that has taken an offered share shows only here, once it has released that share
  */
 public record LeaseOwners(
     LeaderRecord leader,
@@ -33,7 +37,8 @@ public record LeaseOwners(
     Optional<Owner> exclusive,
     boolean givenBack,
     List<Owner> sharers,
-    Optional<Proposal> ballot) {
+    Optional<Proposal> ballot,
+    Map<Long, Long> newestBallots) {
   private static final int LEADER_READ = 4096;
 
   /**
@@ -54,9 +59,10 @@ public record LeaseOwners(
    */
   public record Proposal(Owner owner, long lver, boolean givenUp) {}
 
-  /** Copies the list. */
+  /** Copies the collections. */
   public LeaseOwners {
     sharers = List.copyOf(sharers);
+    newestBallots = Map.copyOf(newestBallots);
   }
 
   /** All owners, the exclusive one first. */
@@ -107,15 +113,17 @@ public record LeaseOwners(
             : Optional.of(
                 new Owner(leader.ownerId(), leader.ownerGeneration(), leader.timestamp()));
     List<Owner> sharers = new ArrayList<>();
+    Map<Long, Long> newest = new HashMap<>();
     area.forEachUsed(
         (hostId, sector) -> {
+          newest.put(hostId, sector.dblock().lver());
           boolean isOwner = exclusive.filter(owner -> owner.hostId() == hostId).isPresent();
           if (sector.mode().isShared() && !isOwner) {
             sharers.add(new Owner(hostId, sector.mode().generation(), 0));
           }
         });
     return new LeaseOwners(
-        leader, geometry, exclusive, area.isGivenBack(), sharers, ballot(leader, area));
+        leader, geometry, exclusive, area.isGivenBack(), sharers, ballot(leader, area), newest);
   }
 
   private static Optional<Proposal> ballot(LeaderRecord leader, BallotArea area) {
