@@ -230,6 +230,11 @@ public record DomainStatus(
     return job.operation() == operation;
   }
 
+  /** Whether libvirt is busy with any long operation, even a dump or a backup. */
+  public boolean hasJob() {
+    return !is(Operation.NONE) || !job.started().isEmpty();
+  }
+
   /** Whether the guest moves to this host or away from it. */
   public boolean migrates() {
     return is(Operation.MIGRATION_IN) || is(Operation.MIGRATION_OUT);

@@ -151,6 +151,18 @@ public final class DiskLeases implements AutoCloseable {
     return holders.all();
   }
 
+  /** The call of libvirt that resumes a guest. No thread that answers libvirt makes it. */
+  @FunctionalInterface
+  public interface Resumer {
+    /** Resumes the guest, or fails with libvirt's error. */
+    void resume(Guest guest) throws LeaseFailure;
+  }
+
+  /** Sets how to resume a guest whose resume was refused, once that is provably safe. */
+  public void resumeBy(Resumer libvirt) {
+    follower.resumeBy(libvirt);
+  }
+
   /** Takes over the guests of the previous daemon, and returns at once. */
   public void start() {
     holders.recover();
@@ -364,7 +376,7 @@ public final class DiskLeases implements AutoCloseable {
    * A problem with a guest's leases.
    *
    * @param cause a description for the administrator
-   * @param urgent whether a guest is not protected
+   * @param urgent whether a guest is not protected, or is down
    */
   public record LeaseProblem(Kind kind, Guest guest, String cause, boolean urgent) {
     /** The kind of problem. */
@@ -373,6 +385,8 @@ public final class DiskLeases implements AutoCloseable {
       SPLIT_BRAIN,
       /** The guest cannot get one of its leases. */
       LACKS_LEASE,
+      /** libvirt has left the guest paused, although no person has paused it. */
+      NOT_RESUMED,
       /** The guest has its leases only while its CPUs run. */
       LIMITED
     }

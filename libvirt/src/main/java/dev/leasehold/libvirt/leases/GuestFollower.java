@@ -51,15 +51,23 @@ final class GuestFollower implements AutoCloseable {
    */
   private static final Duration ALARM = Duration.ofSeconds(3);
 
+  /** How long to wait after an attempt to resume a guest, before the next attempt. */
+  private static final Duration RESUME_RETRY = Duration.ofSeconds(10);
+
   private final DiskLeases.World world;
   private final Log log;
   private final Map<GuestHolder, Follow> followed = new ConcurrentHashMap<>();
+  private volatile Optional<DiskLeases.Resumer> resumer = Optional.empty();
   private volatile boolean isWatching;
   private volatile boolean closed;
 
   GuestFollower(DiskLeases.World world, Log log) {
     this.world = world;
     this.log = log;
+  }
+
+  void resumeBy(DiskLeases.Resumer libvirt) {
+    resumer = Optional.of(libvirt);
   }
 
   /** Begins to watch the directory of status files; returns at once. */
@@ -132,6 +140,10 @@ final class GuestFollower implements AutoCloseable {
     private final Tasks.Signal changed = world.tasks().newSignal();
     private volatile Optional<DiskLeases.LeaseProblem> problem = Optional.empty();
     private Optional<Long> failingSince = Optional.empty();
+    private Optional<Long> resumedAt = Optional.empty();
+
+    /** Why the guest still does not run; empty unless libvirt has left it paused. */
+    private volatile Optional<String> whyPaused = Optional.empty();
 
     Follow(GuestHolder holder) {
       this.holder = holder;
@@ -187,14 +199,41 @@ final class GuestFollower implements AutoCloseable {
      */
     private boolean reconcile() {
       try {
+        // The pause is reported first, because the comparison may hang on storage.
+        whyPaused =
+            holder.isLeftPaused()
+                ? whyPaused.or(() -> Optional.of("the daemon is checking its leases"))
+                : Optional.empty();
         GuestHolder.Outcome outcome = holder.reconcile();
         if (holder.alive()) {
           report(outcome);
         }
-        return outcome.isSettled();
+        if (whyPaused.isPresent() && holder.alive()) {
+          resumeIfSafe(outcome);
+        }
+        return outcome.isSettled() && whyPaused.isEmpty();
       } catch (RuntimeException e) {
         log.log(System.Logger.Level.ERROR, holder.guest() + ": internal error, tried again: " + e);
         return false;
+      }
+    }
+
+    private void resumeIfSafe(GuestHolder.Outcome outcome) {
+      if (!outcome.failures().isEmpty()) {
+        whyPaused = Optional.of(outcome.failures().getFirst().message());
+        return;
+      }
+      try {
+        holder.requireResumable();
+        long now = world.clock().bootNanos();
+        boolean isDue = resumedAt.filter(at -> now - at < RESUME_RETRY.toNanos()).isEmpty();
+        if (isDue && resumer.isPresent()) {
+          resumedAt = Optional.of(now);
+          resumer.orElseThrow().resume(holder.guest());
+          log.warn(holder.guest() + " was paused for lack of its leases, and has been resumed");
+        }
+      } catch (LeaseFailure e) {
+        whyPaused = Optional.of(e.message());
       }
     }
 
@@ -245,7 +284,17 @@ final class GuestFollower implements AutoCloseable {
     }
 
     Stream<DiskLeases.LeaseProblem> problems() {
-      return Stream.concat(problem.stream(), holder.limitation().map(this::limited).stream());
+      return Stream.of(
+              problem, holder.limitation().map(this::limited), whyPaused.map(this::notResumed))
+          .flatMap(Optional::stream);
+    }
+
+    private DiskLeases.LeaseProblem notResumed(String why) {
+      return new DiskLeases.LeaseProblem(
+          DiskLeases.LeaseProblem.Kind.NOT_RESUMED,
+          holder.guest(),
+          "libvirt has not resumed it after a migration, snapshot, save or dump; " + why,
+          true);
     }
 
     private DiskLeases.LeaseProblem limited(String why) {

@@ -78,6 +78,7 @@ final class GuestHolder {
   private final MigrationLease migration;
   private final Handover handover;
   private final DiskHistory history;
+  private final UnwantedPause pause;
   private final Announcements announcements = new Announcements();
   private final ReentrantLock turn = new ReentrantLock(true);
 
@@ -124,6 +125,7 @@ final class GuestHolder {
     this.migration = new MigrationLease(services, guest, held);
     this.handover = new Handover(migration::hasDestination);
     this.history = new DiskHistory(services, guest, id, process.id());
+    this.pause = new UnwantedPause(services, held, leases, memo);
     this.memo = memo;
     GuestMemo.decode(memo).forEach(announcements::put);
   }
@@ -219,19 +221,20 @@ final class GuestHolder {
    * @throws LeaseFailure if its leases are not known yet, because the daemon was restarted
    */
   private GuestNeeds needs(Optional<DomainStatus> status) throws LeaseFailure {
-    List<GrantedLease> _ = held.all();
+    List<GrantedLease> granted = held.all();
     Map<Wanted.Key, Wanted> listed = status.map(services.planner()::wanted).orElse(Map.of());
     announcements.expire(status, listed);
-    rememberAnnouncements();
     Map<Wanted.Key, Wanted> wanted = new LinkedHashMap<>(listed);
     announcements.all().forEach(announced -> Planner.add(wanted, announced));
     GuestNeeds needs = new GuestNeeds(status, listed, wanted);
+    pause.observe(needs, granted);
+    rememberAnnouncements();
     leases.planAgain(local.examine(needs));
     return needs;
   }
 
   private void rememberAnnouncements() {
-    String now = GuestMemo.encode(announcements.persistent());
+    String now = GuestMemo.encode(announcements.persistent()) + pause.memo();
     if (!now.equals(memo)) {
       services.manager().leases().remember(held.id(), now);
       memo = now;
@@ -408,7 +411,12 @@ final class GuestHolder {
               .filter(it -> asked.shared() || !it.shared() || isTransient(it, needs));
       boolean isNew = needs.isStarting();
       if (listed.isPresent()) {
-        startCpus(needs, needs.status().orElseThrow(), listed.get());
+        try {
+          startCpus(needs, needs.status().orElseThrow(), listed.get());
+        } catch (LeaseFailure e) {
+          pause.refused(needs.status().orElseThrow());
+          throw e;
+        }
       } else {
         isNew = announce(needs, asked);
       }
@@ -429,7 +437,7 @@ final class GuestHolder {
     turn.lock();
     try {
       if (announcements.grant(asked.key())) {
-        memo = GuestMemo.encode(announcements.persistent());
+        memo = GuestMemo.encode(announcements.persistent()) + pause.memo();
         services.manager().leases().rememberOrFail(held.id(), memo);
       }
     } catch (LeaseException e) {
@@ -542,6 +550,25 @@ final class GuestHolder {
       if (needs.status().isPresent()) {
         boolean _ = giveUpUnneeded(needs, role(needs));
       }
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  // ---- a guest that libvirt has left paused ----
+
+  /** Whether the guest is in an {@link UnwantedPause}. Does not block on storage. */
+  boolean isLeftPaused() {
+    return status().filter(pause::isLeftPaused).isPresent();
+  }
+
+  /** Fails with the reason unless the daemon may resume the guest now. */
+  void requireResumable() throws LeaseFailure {
+    turn.lock();
+    try {
+      GuestNeeds needs = needs(status());
+      Map<Wanted, List<Need>> own = leases.plan(needs.exclusive(), Terms.of(Check.NONE, NO_WAIT));
+      pause.requireResumable(needs, own.values().stream().flatMap(List::stream).toList());
     } finally {
       turn.unlock();
     }

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.leases;
+
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.engine.resource.GrantedLease;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.domain.DomainStatus;
+import dev.leasehold.ondisk.ShellWord;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Finds out whether libvirt has left a guest paused that was meant to run, and whether the daemon
+ * may resume that guest. libvirt pauses a guest for a migration, a snapshot, a save or a dump, and
+ * tries only once to resume it.
+ *
+ * <p>The guest may be resumed only if this daemon has refused that one attempt, and nobody else can
+ * have written to the guest's disks since it last ran. The versions of the leases prove the latter:
+ * every acquisition by another host, shared or exclusive, uses up a version. A failed ballot of
+ * this host may use one up too, and a restart of the daemon loses the proof. A person must decide
+ * then.
+ *
+ * <p>Only {@link #isLeftPaused} is thread-safe. No method does I/O on shared storage.
+ */
+final class UnwantedPause {
+  /** The line in a guest's memo that stands for {@link #isMeantToRun}. */
+  private static final String MEMO = "meant-to-run";
+
+  /** The reasons in a status file with which a job of libvirt pauses a guest. */
+  private static final Set<String> JOB_REASONS =
+      Set.of("migration", "snapshot", "save", "dump", "post-copy");
+
+  /** The reason that newer versions of libvirt give when they have failed to resume a guest. */
+  private static final String API_ERROR = "api error";
+
+  private static final String POST_COPY_FAILED = "post-copy failed";
+
+  private final GuestServices services;
+  private final HeldLeases held;
+  private final GuestLeases leases;
+
+  /** For each lease, the last version at which the guest's memory is known to match the disk. */
+  private final Map<ResourceId, Long> proven = new HashMap<>();
+
+  /** The leases that the process held exclusively in their proven version when last observed. */
+  private Set<ResourceId> intact = Set.of();
+
+  /**
+   * Whether the guest has run or was about to, and no person has paused it since. The status file
+   * alone does not tell the source of a failed migration from a guest that was restored paused.
+   */
+  private volatile boolean isMeantToRun;
+
+  private volatile boolean wasRefused;
+
+  UnwantedPause(GuestServices services, HeldLeases held, GuestLeases leases, String memo) {
+    this.services = services;
+    this.held = held;
+    this.leases = leases;
+    this.isMeantToRun = memo.lines().anyMatch(MEMO::equals);
+  }
+
+  /** Returns the lines that the next daemon must find in the guest's memo. */
+  String memo() {
+    return isMeantToRun ? MEMO + "\n" : "";
+  }
+
+  /** Notes the guest's state and its leases. Call this before each command that changes leases. */
+  void observe(GuestNeeds needs, List<GrantedLease> granted) {
+    if (needs.runs() || needs.status().filter(UnwantedPause::isPausedByPerson).isPresent()) {
+      isMeantToRun = needs.runs();
+      wasRefused = false;
+      proven.clear();
+    }
+    if (needs.status().filter(it -> it.reason().startsWith("post-copy")).isPresent()) {
+      proven.clear(); // The guest has run on the destination, perhaps on copies of its disks.
+    }
+    // The overlay of a snapshot joins a paused guest, and has no earlier state.
+    List<ResourceId> added =
+        needs.exclusive().stream()
+            .filter(it -> needs.isComplete() && !needs.listed().containsKey(it.key()))
+            .flatMap(it -> leases.heldFor(it).stream().map(Need::id))
+            .filter(id -> !proven.containsKey(id))
+            .toList();
+    Set<ResourceId> now = new HashSet<>();
+    for (GrantedLease lease : granted) {
+      ResourceId id = lease.where().id();
+      if (lease.mode() == HoldMode.EXCLUSIVE
+          && (needs.runs() || added.contains(id) || followsProven(id, lease.lver()))) {
+        proven.put(id, lease.lver());
+        now.add(id);
+      }
+    }
+    intact = now;
+  }
+
+  /** Whether a lease was kept in its proven version, or was acquired again in the very next one. */
+  private boolean followsProven(ResourceId lease, long version) {
+    Long last = proven.get(lease);
+    return last != null && (version == last + 1 || (version == last && intact.contains(lease)));
+  }
+
+  private static boolean isPausedByPerson(DomainStatus status) {
+    return status.isPausedByUser() && !JOB_REASONS.contains(status.reason());
+  }
+
+  /**
+   * Notes that libvirt was not allowed to start the guest's CPUs. Outside a job that request is a
+   * person's {@code virsh resume}, who sees the error and decides what follows.
+   */
+  void refused(DomainStatus status) {
+    if (status.hasJob() && !status.isRunning() && !isPausedByPerson(status)) {
+      isMeantToRun = true;
+      wasRefused = true;
+    }
+  }
+
+  /** Whether the guest is paused although no person wants that, and libvirt will not resume it. */
+  boolean isLeftPaused(DomainStatus status) {
+    boolean isUnwanted =
+        switch (status.reason()) {
+          case API_ERROR, POST_COPY_FAILED -> true;
+          case "unknown" -> wasRefused;
+          default -> isMeantToRun && JOB_REASONS.contains(status.reason());
+        };
+    return status.state().equals("paused")
+        && isUnwanted
+        && (!status.hasJob() || status.reason().equals(POST_COPY_FAILED));
+  }
+
+  /**
+   * Fails unless the daemon may resume the guest now. Call {@link #observe} first.
+   *
+   * @param own all leases that the guest needs exclusively
+   * @throws LeaseFailure with the doubt, and what the administrator can do
+   */
+  void requireResumable(GuestNeeds needs, List<Need> own) throws LeaseFailure {
+    DomainStatus status =
+        needs.status().filter(this::isLeftPaused).orElseThrow(() -> doubt("its state has changed"));
+    if (status.reason().startsWith("post-copy")) {
+      throw LeaseFailure.unavailable(
+          "its post-copy migration has failed, so do not resume it. Repeat virsh migrate with"
+              + " --postcopy-resume, or end it on both hosts with kill -9 and start it again");
+    }
+    for (Need lease : own) {
+      if (!held.holds(lease.id(), HoldMode.EXCLUSIVE)) {
+        throw LeaseFailure.unavailable("it does not hold " + lease.described() + " exclusively");
+      }
+      held.requireValid(lease);
+    }
+    if (!wasRefused) {
+      throw doubt("the daemon does not know why");
+    }
+    if (!needs.isComplete()
+        || !GuestDisks.unprotected(status.domain(), services.config().localDisks()::declares)
+            .isEmpty()
+        || own.isEmpty()) {
+      throw doubt("one of its disks may have no lease");
+    }
+    for (Need lease : own) {
+      if (!intact.contains(lease.id())) {
+        throw doubt("another process may have had " + lease.described() + " meanwhile");
+      }
+    }
+  }
+
+  private LeaseFailure doubt(String cause) {
+    return LeaseFailure.unavailable(
+        ("%s. If this guest or another has run on its disks since the pause, its memory state is"
+                + " stale: end it with kill -9 %s. If you are sure that none has, run: virsh resume"
+                + " %s")
+            .formatted(cause, held.guest().pid(), ShellWord.of(held.guest().name())));
+  }
+}
