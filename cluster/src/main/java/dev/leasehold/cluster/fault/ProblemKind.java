@@ -105,7 +105,10 @@ public enum ProblemKind {
   /** A guest with high availability has crashed, was lost or is halted, and does not run yet. */
   GUEST_DOWN(Severity.CRITICAL),
 
-  /** An I/O error, its own watchdog or a panic has stopped the CPUs of a guest of this host. */
+  /**
+   * An I/O error, its own watchdog or a panic has stopped the CPUs of a guest of this host. It is
+   * critical if libvirt has left the guest paused after a job such as a migration.
+   */
   GUEST_HALTED(Severity.WARNING),
 
   /** The QEMU of a guest of this host may no longer write one of its shared images. */

@@ -5,6 +5,7 @@ import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.Problem.Severity;
@@ -191,6 +192,7 @@ public final class LibvirtService implements Service {
     RebindingListener listener = listener(uid);
     socket = Optional.of(listener);
     clusterService.join();
+    leases.resumeBy(this::resume);
     leases.start();
     VirtlockdServer started =
         new VirtlockdServer(listener, leases, uid, MAX_CONNECTIONS, context.log()::log);
@@ -217,6 +219,14 @@ public final class LibvirtService implements Service {
       }
       leases.secondWriters().forEach(this::pause);
       context.tasks().sleep(UNKNOWN_GUESTS);
+    }
+  }
+
+  private void resume(Guest guest) throws LeaseFailure {
+    try {
+      libvirt.resume(guest.uuid());
+    } catch (LibvirtException e) {
+      throw LeaseFailure.unavailable("the daemon keeps trying to resume it: " + e.message());
     }
   }
 
@@ -439,6 +449,7 @@ public final class LibvirtService implements Service {
           case SPLIT_BRAIN ->
               ProblemKind.SPLIT_BRAIN.problem().with(Field.PID, leaseProblem.guest().pid());
           case LACKS_LEASE -> ProblemKind.GUEST_LACKS_LEASE.problem();
+          case NOT_RESUMED -> ProblemKind.GUEST_HALTED.problem().with(Field.HALT, "not_resumed");
           case LIMITED -> ProblemKind.GUEST_LEASES_LIMITED.problem();
         };
     return problem

@@ -15,6 +15,9 @@ enum GuestState {
   POST_COPY("paused", "post-copy", "async='migration out' phase='perform3_done' asyncStarted='4'"),
   SENDING_FAILED(
       "paused", "migration", "async='migration out' phase='confirm3_cancelled' asyncStarted='4'"),
+  /** The source of a failed migration that was not resumed, or a guest that was restored paused. */
+  LEFT_PAUSED("paused", "migration", ""),
+  API_ERROR("paused", "api error", ""),
   RECEIVING("paused", "starting up", "async='migration in' phase='prepare' flags='0x203'"),
   RECEIVING_COPY("paused", "starting up", "async='migration in' phase='prepare' flags='0x243'"),
   RECEIVED("paused", "migration", "async='migration in' phase='finish3' flags='0x203'");
