@@ -108,6 +108,14 @@ public final class StoreWatch {
     }
   }
 
+  /** Returns the hosts that this host's last renewal has found live. Does not block. */
+  public List<Member> liveMembers() {
+    return manager.lockspaces().hostsIfKnown(lockspace).stream()
+        .filter(it -> Heartbeat.of(it, ioTimeout, clock.bootNanos()).liveness().isLive())
+        .map(it -> new Member(it.hostId(), it.generation()))
+        .toList();
+  }
+
   private Liveness liveness(Member member, HostView host) {
     long begun = clock.bootNanos();
     Heartbeat heartbeat = Heartbeat.of(host, ioTimeout, begun);

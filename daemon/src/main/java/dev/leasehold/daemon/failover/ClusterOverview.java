@@ -45,9 +45,6 @@ import java.util.stream.Collectors;
  * cluster, and the hosts that are offline. A report never waits for the storage. Thread-safe.
  */
 final class ClusterOverview {
-  /** After this long without a new snapshot, nothing is said about other hosts. */
-  private static final Duration STALE = Duration.ofSeconds(30);
-
   private static final String WAS_RESET = "was reset, and its former leases have yet to expire";
 
   private final DaemonContext context;
@@ -100,10 +97,7 @@ final class ClusterOverview {
   /** Whether a problem of the cluster may last although the report lacks it. */
   boolean mayPersist(Problem problem, Report report) {
     Optional<ClusterSnapshot> cluster =
-        scheduler
-            .decidedBy()
-            .filter(it -> context.clock().bootNanos() - it.readAt() <= STALE.toNanos())
-            .filter(it -> !it.keys().isEmpty());
+        scheduler.decidedBy().filter(scheduler::isCurrent).filter(it -> !it.keys().isEmpty());
     return cluster.isEmpty()
         || switch (problem.kind()) {
           case GUEST_DOWN ->
@@ -174,10 +168,7 @@ final class ClusterOverview {
 
   /** Adds the guests, the offline hosts and the problems of failover to a report. */
   void report(Report.Builder report) {
-    Optional<ClusterSnapshot> cluster =
-        scheduler
-            .lastSnapshot()
-            .filter(it -> context.clock().bootNanos() - it.readAt() <= STALE.toNanos());
+    Optional<ClusterSnapshot> cluster = scheduler.lastSnapshot().filter(scheduler::isCurrent);
     List<GuestScheduler.Status> all =
         scheduler.status().stream()
             .sorted(Comparator.comparing(it -> it.record().guest().name()))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.ha.placement.FailoverFacts;
@@ -30,6 +31,12 @@ final class ClusterReader {
   /** A snapshot that could not be renewed for this long no longer counts. */
   private static final Duration STALE = Duration.ofSeconds(30);
 
+  /**
+   * The same limit while the storage is only slow. A snapshot takes many reads in a row, so on slow
+   * storage it is older than {@link #STALE} as soon as it is complete.
+   */
+  private static final Duration STALE_IF_SLOW = Duration.ofMinutes(10);
+
   private final Ports ports;
 
   /** The first offer that this daemon has read of each machine. */
@@ -37,16 +44,53 @@ final class ClusterReader {
 
   private volatile Optional<ClusterSnapshot> last = Optional.empty();
   private long offersReadAt;
+  private volatile long checkedAt;
+
+  /** When something other than slow storage may last have outdated a snapshot. */
+  private volatile long doubtedAt;
 
   private record FirstOffer(Member member, Instant at) {}
 
   ClusterReader(Ports ports) {
     this.ports = ports;
+    this.checkedAt = ports.nanos();
+    this.doubtedAt = checkedAt;
   }
 
   /** Returns the last snapshot, unless it is stale. */
   Optional<ClusterSnapshot> snapshot() {
-    return last.filter(it -> ports.nanos() - it.readAt() <= STALE.toNanos());
+    return last.filter(this::isCurrent);
+  }
+
+  /** Whether a snapshot is recent, or is old only because the storage is slow. */
+  boolean isCurrent(ClusterSnapshot snapshot) {
+    boolean isUndoubted = isWithin(STALE, checkedAt) && snapshot.readAt() - doubtedAt > 0;
+    return isWithin(isUndoubted ? STALE_IF_SLOW : STALE, snapshot.readAt());
+  }
+
+  /**
+   * Makes an old snapshot stale for good if this daemon has stood still, if it has failed to renew
+   * its lease, or if a host has joined or come back. The scheduler calls this in each round.
+   */
+  void checkAge() {
+    if (!isWithin(STALE, checkedAt)
+        || last.filter(it -> !isWithin(STALE, it.readAt()) && !isOnlySlow(it)).isPresent()) {
+      doubtedAt = ports.nanos();
+    }
+    checkedAt = ports.nanos();
+  }
+
+  private boolean isOnlySlow(ClusterSnapshot old) {
+    return ports.records().isPresent()
+        && !ports.cluster().isUnavailable()
+        && ports.cluster().member().equals(Optional.of(old.hosts().me()))
+        && ports.cluster().liveMembers().stream()
+            .map(it -> old.hosts().all().getOrDefault(it, Liveness.LEFT))
+            .allMatch(before -> before.isLive() || before == Liveness.LATE);
+  }
+
+  private boolean isWithin(Duration limit, long since) {
+    return ports.nanos() - since <= limit.toNanos();
   }
 
   /** Returns the last snapshot, however old it is. */
@@ -61,6 +105,15 @@ final class ClusterReader {
    * @return whether there is a new snapshot
    */
   boolean read(boolean isUrgent) throws IOException {
+    try {
+      return renew(isUrgent);
+    } catch (IOException | RuntimeException e) {
+      doubtedAt = ports.nanos();
+      throw e;
+    }
+  }
+
+  private boolean renew(boolean isUrgent) throws IOException {
     Optional<MembershipView> hosts = ports.cluster().membership();
     long now = ports.nanos();
     Optional<ClusterSnapshot> same = last.filter(it -> hosts.equals(Optional.of(it.hosts())));

@@ -164,6 +164,11 @@ final class GuestLedger {
     }
   }
 
+  /** Whether a task is reading or writing the record in {@link #exclusively}. */
+  boolean isLocked() {
+    return isLocked.get();
+  }
+
   /** Returns the last process of this guest that has run on the disks of these leases. */
   Optional<LastWriter> lastWriter(List<RecordedLease> leases) throws IOException {
     List<LastWriter> writers = new ArrayList<>();

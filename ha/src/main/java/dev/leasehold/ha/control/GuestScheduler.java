@@ -203,6 +203,7 @@ public final class GuestScheduler {
       next.run();
     }
     observeProcesses();
+    cluster.checkAge();
     cluster.last().ifPresent(this::apply);
     Optional<ClusterSnapshot> snapshot = cluster.snapshot();
     GuestView.Host host = host();
@@ -406,6 +407,11 @@ public final class GuestScheduler {
   /** Returns the snapshot from which {@link #status} was derived, however old that snapshot is. */
   public Optional<ClusterSnapshot> decidedBy() {
     return decidedBy;
+  }
+
+  /** Whether a snapshot is recent enough to say something about other hosts. */
+  public boolean isCurrent(ClusterSnapshot snapshot) {
+    return cluster.isCurrent(snapshot);
   }
 
   /** Returns the guests that have a record, with their states. */

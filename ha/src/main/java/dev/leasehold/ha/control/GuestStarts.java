@@ -10,6 +10,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
@@ -42,8 +43,12 @@ public interface GuestStarts {
     /** Returns what the guest had and does not get, each as a clause for people. */
     List<String> leftOut();
 
-    /** Starts the guest, and gives up when that start hangs. libvirt may still continue it then. */
-    void run() throws LibvirtException;
+    /**
+     * Starts the guest, and gives up when that start hangs. libvirt may still continue it then.
+     *
+     * @param isRecording whether the guest's record is being updated, for which the start waits
+     */
+    void run(BooleanSupplier isRecording) throws LibvirtException;
 
     /**
      * Kills the process of a start that libvirt has not answered, because its leases would keep

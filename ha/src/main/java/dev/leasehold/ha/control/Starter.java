@@ -164,7 +164,7 @@ final class Starter {
     firmware.restore(kept.archive(), fromRecord);
     ledger.change(it -> it.withRestart(Optional.of(begun)));
     try {
-      restart.run();
+      restart.run(ledger::isLocked);
     } catch (LibvirtException e) {
       if (!e.isRefusal()) {
         givenUpAt = Optional.of(ports.nanos());

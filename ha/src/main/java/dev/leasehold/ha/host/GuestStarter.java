@@ -151,11 +151,13 @@ public record GuestStarter(
     }
 
     @Override
-    public void run() throws LibvirtException {
+    public void run(BooleanSupplier isRecording) throws LibvirtException {
       StartDeadline deadline =
           new StartDeadline(
               starter.engine.clock()::bootNanos,
-              () -> starter.holdersOf(record).anyMatch(HolderSnapshot::commandActive),
+              () ->
+                  isRecording.getAsBoolean()
+                      || starter.holdersOf(record).anyMatch(HolderSnapshot::commandActive),
               () -> starter.usedTicks(record));
       BooleanSupplier isGivenUp = () -> starter.isCancelled.getAsBoolean() || deadline.isOver();
       if (how == RebootStart.CREATE) {

@@ -63,27 +63,46 @@ public final class LocalCheck implements GuestChecker.CheckPort {
   @Override
   public Examination examine(RecordWithArchive guest) {
     try {
-      return examinations.run(() -> mountsOf(guest.record()), EXAMINATION, () -> onStorage(guest));
-    } catch (IOException e) {
+      return guest.record().run().machine().equals(machine)
+          ? ofOwnGuest(guest)
+          : examinations.run(() -> mountsOf(guest.record()), EXAMINATION, () -> onStorage(guest));
+    } catch (IOException | RuntimeException e) {
       StartVerdict failed =
           StartVerdict.on(guest.record(), Optional.of(FailoverObstacle.of(Reason.of(e))));
       return _ -> failed;
     }
   }
 
+  private Examination ofOwnGuest(RecordWithArchive guest) throws IOException {
+    StartVerdict own = OwnGuestCheck.of(guest, filesOf(guest.record()), Mounts.own(), inventory());
+    List<HostNeeds.Need> needs =
+        guest
+            .archive()
+            .xml(GuestArchive.RUNNING)
+            .flatMap(it -> HostNeeds.parse(new String(it, StandardCharsets.UTF_8)))
+            .map(HostNeeds::needs)
+            .orElse(List.of());
+    return host -> own.withDeadLink(host.deadLink(needs));
+  }
+
+  /**
+   * Resolves the disks of a guest of this host. Storage that hangs here is no obstacle to that
+   * guest's failover, so its paths are then taken as they are.
+   */
+  private List<String> filesOf(GuestRecord guest) {
+    List<String> paths = guest.guest().disks().stream().filter(it -> it.startsWith("/")).toList();
+    try {
+      return examinations.run(
+          () -> mountsOf(guest),
+          EXAMINATION,
+          () -> paths.stream().map(it -> SymbolicLinks.withoutLinks(it).toString()).toList());
+    } catch (IOException e) {
+      return paths;
+    }
+  }
+
   private Examination onStorage(RecordWithArchive guest) throws IOException {
     GuestRecord record = guest.record();
-    if (record.run().machine().equals(machine)) {
-      StartVerdict own = OwnGuestCheck.of(guest, Mounts.own(), inventory());
-      List<HostNeeds.Need> needs =
-          guest
-              .archive()
-              .xml(GuestArchive.RUNNING)
-              .flatMap(it -> HostNeeds.parse(new String(it, StandardCharsets.UTF_8)))
-              .map(HostNeeds::needs)
-              .orElse(List.of());
-      return host -> own.withDeadLink(host.deadLink(needs));
-    }
     StartPlan plan = StartPlan.of(guest, false, leases);
     StartCheck check = new StartCheck(record, plan);
     boolean ejects = plan.ejects();

@@ -13,15 +13,21 @@ import dev.leasehold.libvirt.domain.HostNeeds;
 import dev.leasehold.linux.Mounts;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Optional;
 
 /** Finds what only a guest's own host can say about the failover of that guest. */
 public final class OwnGuestCheck {
   private OwnGuestCheck() {}
 
-  /** Returns this host's verdict on one of its guests. Blocks for as long as the disks do. */
+  /**
+   * Returns this host's verdict on one of its guests. Does not touch the disks.
+   *
+   * @param files the paths of the guest's disks, without symbolic links as far as those are known
+   */
   public static StartVerdict of(
-      GuestStore.RecordWithArchive kept, Mounts mounts, HostInventory host) throws IOException {
+      GuestStore.RecordWithArchive kept, List<String> files, Mounts mounts, HostInventory host)
+      throws IOException {
     byte[] xml = kept.archive().xml(GuestArchive.RUNNING).orElse(new byte[0]);
     long memoryKiB = GuestFiles.parse(xml).map(Domain::memoryKiB).orElse(0L);
     Optional<HugePages> pages =
@@ -33,7 +39,7 @@ public final class OwnGuestCheck {
     GuestRecord record = kept.record();
     return new StartVerdict(
         Verdicts.fingerprintOf(record),
-        survivingLocks(record, mounts),
+        survivingLocks(record, files, mounts),
         pages,
         false,
         Optional.empty(),
@@ -45,10 +51,10 @@ public final class OwnGuestCheck {
    * An NFS 4 server drops the locks of a dead client after its lease time, which only delays a
    * failover. An NFS 3 server keeps them until that client has booted again.
    */
-  private static Optional<FailoverObstacle> survivingLocks(GuestRecord record, Mounts mounts) {
-    return record.guest().disks().stream()
-        .filter(disk -> disk.startsWith("/"))
-        .flatMap(disk -> mounts.above(SymbolicLinks.withoutLinks(disk).toString()).stream())
+  private static Optional<FailoverObstacle> survivingLocks(
+      GuestRecord record, List<String> files, Mounts mounts) {
+    return files.stream()
+        .flatMap(file -> mounts.above(file).stream())
         .filter(mount -> mount.type().equals("nfs") && mount.locksAtServer())
         .findFirst()
         .map(

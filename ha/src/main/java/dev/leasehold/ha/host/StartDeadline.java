@@ -7,8 +7,8 @@ import java.util.function.LongSupplier;
 
 /**
  * Decides when the start of a lost guest counts as hung, so that another host gets the guest: after
- * five minutes, not counting the time that the lease I/O for that start takes. Such I/O cannot
- * hang, because each read or write fails after an io timeout.
+ * five minutes, not counting the time that the start waits for its leases and its record. Those
+ * waits have limits of their own, and then fail the start.
  *
  * <p>The five minutes begin anew whenever the guest's QEMU has worked, as when it fills huge pages,
  * loads saved memory or repairs an image. Not thread-safe.
@@ -30,7 +30,7 @@ public final class StartDeadline {
    * Begins to watch a start.
    *
    * @param nanos a clock that never jumps
-   * @param isInLeaseIo whether the engine is working on the leases of the guest's new process
+   * @param isInLeaseIo whether the daemon is working on the leases or the record of the guest
    * @param usedTicks the processor time of the guest's new process; 0 while it has none
    */
   public StartDeadline(LongSupplier nanos, BooleanSupplier isInLeaseIo, LongSupplier usedTicks) {

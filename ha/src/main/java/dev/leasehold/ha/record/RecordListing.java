@@ -3,6 +3,7 @@ package dev.leasehold.ha.record;
 
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Records;
+import dev.leasehold.linux.Threads;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
@@ -12,6 +13,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
 
 /**
@@ -33,6 +35,9 @@ final class RecordListing {
 
   private static final int MARK_BYTES = 36;
 
+  /** How long a daemon waits for its write of the change mark, which then goes on by itself. */
+  private static final Duration MARK_WAIT = Duration.ofSeconds(1);
+
   /**
    * The records that existed at one moment.
    *
@@ -44,6 +49,13 @@ final class RecordListing {
   private final Records directory;
   private volatile Optional<LongSupplier> clock = Optional.empty();
   private volatile boolean isOutdated;
+
+  /** Whether a write of the change mark has yet to begin. It serves all changes until then. */
+  private final AtomicBoolean isMarkQueued = new AtomicBoolean();
+
+  /** Is held while a daemon writes the change mark. */
+  private final Object marking = new Object();
+
   private Listed last = new Listed(0, new TreeMap<>());
   private String lastMark = "";
   private long listedAt;
@@ -98,9 +110,33 @@ final class RecordListing {
     isOutdated = true;
   }
 
-  /** Tells the daemons of all hosts that a record was written or removed. */
+  /**
+   * Tells the daemons of all hosts that a record was written or removed. No guest needs the change
+   * mark, so a daemon does not wait for it on slow storage. A command does, because it exits next.
+   */
   void announceChange() {
     invalidate();
+    try {
+      if (clock.isEmpty()) {
+        writeMark();
+      } else if (!isMarkQueued.getAndSet(true)) {
+        boolean _ = Threads.start("leasehold-mark", this::writeQueuedMark).join(MARK_WAIT);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } catch (OutOfMemoryError e) {
+      writeQueuedMark(); // The system gives no further thread.
+    }
+  }
+
+  private void writeQueuedMark() {
+    synchronized (marking) {
+      isMarkQueued.set(false);
+      writeMark();
+    }
+  }
+
+  private void writeMark() {
     try {
       directory.replace(MARK, UUID.randomUUID().toString().getBytes(StandardCharsets.US_ASCII));
     } catch (IOException e) {

@@ -340,6 +340,7 @@ class StartCheckTest implements Capabilities {
                 new ByteArrayInputStream(xml.getBytes(StandardCharsets.UTF_8))));
     return OwnGuestCheck.of(
         new GuestStore.RecordWithArchive(WEB, archive),
+        WEB.guest().disks(),
         Mounts.parse(List.of("2 1 0:40 / / rw - " + mount)),
         new HostInventory(root));
   }

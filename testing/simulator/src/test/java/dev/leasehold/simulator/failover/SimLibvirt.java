@@ -42,6 +42,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
@@ -532,7 +533,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
       }
 
       @Override
-      public void run() throws LibvirtException {
+      public void run(BooleanSupplier isRecording) throws LibvirtException {
         restart(definition);
       }
 
