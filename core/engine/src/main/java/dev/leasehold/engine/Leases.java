@@ -166,12 +166,12 @@ public interface Leases {
       throws LeaseException;
 
   /**
-   * Converts several exclusive leases of a holder to shared ones, in parallel. Each is converted as
+   * Converts several leases of a holder in parallel, without waiting for unresponsive owners. Each is converted as
    * by {@link #convert}, whatever becomes of the others. Blocks on storage.
    *
    * @throws LeaseException the fault of one lease whose conversion has failed
    */
-  void shareAll(HolderId holder, List<ResourceId> resources) throws LeaseException;
+  void convertAll(HolderId holder, List<ResourceId> resources, HoldMode mode) throws LeaseException;
 
   /**
    * Returns the leases of a holder in slot order.

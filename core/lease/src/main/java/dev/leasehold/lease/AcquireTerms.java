@@ -48,7 +48,12 @@ public record AcquireTerms(HoldMode mode, Map<Term, Long> set) {
      * Ballots scan only the sectors of hosts that exist, see {@link HostViews#census}. This affects
      * only speed, and pays off when many leases are taken at once.
      */
-    CENSUS
+    CENSUS,
+    /**
+     * The owner is expected to convert the lease to shared mode. A shared acquisition waits for
+     * that, and then needs no ballot, so the lease keeps its version ({@link OfferedShare}).
+     */
+    OFFERED
   }
 
   /** Copies the map. */

@@ -98,6 +98,13 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
    * owns the lease exclusively for a moment.
    */
   private PaxosHold shared(AcquireTerms terms) throws AcquireException {
+    Optional<PaxosHold> offered =
+        terms.has(Term.OFFERED)
+            ? new OfferedShare(disks, env, pause).take(terms)
+            : Optional.empty();
+    if (offered.isPresent()) {
+      return offered.get();
+    }
     BackOff backOff = new BackOff(env.random(), FIRST_WAIT);
     int retries = 0;
     while (true) {

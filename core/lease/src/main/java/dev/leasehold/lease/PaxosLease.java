@@ -88,7 +88,9 @@ public final class PaxosLease {
         };
     if (held) {
       LeaderRecord now =
-          mode == HoldMode.SHARED ? new RivalOwner(disks, env, pause).settle(leader) : leader;
+          mode == HoldMode.SHARED
+              ? new RivalOwner(disks, env, pause).settle(leader, own.dblock())
+              : leader;
       hold =
           Optional.of(
               new PaxosHold(mode, now, own.dblock(), disks.geometry(), own.dblock().mbal()));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.lease;
 
+import dev.leasehold.ondisk.Dblock;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
@@ -24,14 +25,18 @@ record RivalOwner(DiskSet disks, LeaseEnvironment env, Pause pause) {
   /**
    * Waits until the rival has given up or is gone, or until the wait described above has ended.
    *
+   * @param own our dblock on the disk
    * @return the leader record, which names another host only if that host keeps the lease
    */
-  LeaderRecord settle(LeaderRecord first) throws LeaseException {
+  LeaderRecord settle(LeaderRecord first, Dblock own) throws LeaseException {
     long until = env.clock().bootNanos() + env.timing().io().toNanos();
     boolean hasRenewed = false;
     LeaderRecord now = first;
     while (!now.isFree() && now.ownerId() != env.member().hostId()) {
-      if (now.hasFlag(LeaderRecord.SHORT_HOLD)) {
+      // We begin a ballot only after an owner that has given its version up. Such an owner may
+      // still be named if it has offered the lease to us (see OfferedShare).
+      boolean isPredecessor = Long.compareUnsigned(own.lver(), now.lver()) > 0;
+      if (isPredecessor || now.hasFlag(LeaderRecord.SHORT_HOLD)) {
         return Acquisition.asFreed(now, env);
       }
       LeaderRecord delta = env.hosts().readDelta(now.ownerId());

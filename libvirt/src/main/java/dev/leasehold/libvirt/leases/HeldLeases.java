@@ -287,7 +287,7 @@ final class HeldLeases {
   boolean weaken(List<ResourceId> leases) {
     try {
       if (!leases.isEmpty()) {
-        manager.leases().shareAll(id, leases);
+        manager.leases().convertAll(id, leases, HoldMode.SHARED);
       }
       return true;
     } catch (LeaseException e) {

@@ -41,7 +41,12 @@ public record AcquireOptions(
      * A refusal does not name the holder. Finding the holder costs a few reads, and a short wait if
      * the lease was acquired just now.
      */
-    UNEXPLAINED
+    UNEXPLAINED,
+    /**
+     * The owners are expected to convert the leases to shared mode, as the source of a migration
+     * does. A shared acquisition then takes one write, and gives the lease no new version.
+     */
+    OFFERED
   }
 
   /** The default options: wait only for dead owners, as sanlock does. */

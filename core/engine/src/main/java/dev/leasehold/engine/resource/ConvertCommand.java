@@ -46,17 +46,17 @@ record ConvertCommand(
   }
 
   /**
-   * Converts leases to shared mode in parallel. The caller has already begun a command for this
+   * Converts leases in parallel. The caller has already begun a command for this
    * holder.
    */
-  void shareAll(HolderId holder, List<ResourceId> ids) throws LeaseException {
+  void convertAll(HolderId holder, List<ResourceId> ids, HoldMode mode) throws LeaseException {
     Queue<LeaseException> faults = new ConcurrentLinkedQueue<>();
     List<Runnable> jobs = new ArrayList<>();
     for (ResourceId id : ids) {
       jobs.add(
           () -> {
             try {
-              GrantedLease _ = convert(holder, id, HoldMode.SHARED, true);
+              GrantedLease _ = convert(holder, id, mode, true);
             } catch (LeaseException e) {
               faults.add(e);
             }

@@ -408,9 +408,9 @@ public final class HolderCommands implements Leases {
   }
 
   @Override
-  public void shareAll(HolderId holder, List<ResourceId> resources) throws LeaseException {
+  public void convertAll(HolderId holder, List<ResourceId> resources, HoldMode mode) throws LeaseException {
     try (Command _ = begin(holder, false)) {
-      converter.shareAll(holder, resources);
+      converter.convertAll(holder, resources, mode);
     } finally {
       context.journal().writeIfPossible();
     }

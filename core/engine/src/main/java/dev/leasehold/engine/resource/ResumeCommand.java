@@ -12,6 +12,7 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Pause;
 import dev.leasehold.lease.PaxosHold;
 import dev.leasehold.lease.PendingRelease;
+import dev.leasehold.lease.ReleaseTerms;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.time.Duration;
@@ -220,7 +221,10 @@ record ResumeCommand(
         OpenLease open = files.open(resource);
         resource.opened(open);
         Optional<PaxosHold> found = held(open, lease.mode(), context.waits().whileAlive(member));
-        if (found.isPresent()) {
+        if (!lease.granted() && found.filter(PaxosHold::isShareWithoutBallot).isPresent()) {
+          // The previous process may have died before it saw a rival that has missed our mark.
+          giveUp(resource, true, Optional.of(open.lease().release(ReleaseTerms.PLAIN)));
+        } else if (found.isPresent()) {
           resume(resource, found.get(), lease);
         } else if (lease.granted() && !open.lease().isGivenBack(lease.mode())) {
           notOurs(resource, "somebody has written to its lease");
