@@ -80,7 +80,7 @@ public record StoreSwitch(
     try {
       living = firstLiving(former.get(), former.get().store(), _ -> true);
     } catch (LeaseException e) {
-      requireGoneAndNotCopied(former.get(), e.code());
+      requireGoneAndNotCopied(former.get(), e);
       return;
     }
     if (living.isPresent() && !isAlsoInNext(living.get().record())) {
@@ -144,10 +144,10 @@ public record StoreSwitch(
    * Handles a former store that cannot be read. That is harmless only if it is gone, and the next
    * store is not a copy of it.
    */
-  private void requireGoneAndNotCopied(KnownStore former, ErrorCode why) throws LeaseFailure {
+  private void requireGoneAndNotCopied(KnownStore former, LeaseException why) throws LeaseFailure {
     String path = former.store().path();
     Optional<LeaseStore.Detachment> away =
-        why == ErrorCode.AIO_TIMEOUT || why == ErrorCode.EAGAIN
+        Reason.isNoAnswer(why) || why.code() == ErrorCode.ESTALE
             ? Optional.of(
                 new LeaseStore.Detachment(
                     "the storage of " + path + " does not answer", "check that storage"))
@@ -186,7 +186,11 @@ public record StoreSwitch(
                     Recovery.command(next.store().path())));
       }
     } catch (LeaseException e) {
-      // The join will report the next store's fault.
+      if (Reason.isNoAnswer(e)) {
+        throw LeaseFailure.unavailable(
+            "it is not known whether %s is a copy of %s".formatted(next.store().path(), path), e);
+      }
+      // The join will report that the next store is damaged.
     }
   }
 
@@ -198,7 +202,7 @@ public record StoreSwitch(
    *
    * @param joined the identity of the next store, which may be the former store under another path
    */
-  void announceIn(KnownStore former, Optional<LockspaceIdentity> joined) {
+  void announceIn(KnownStore former, Optional<LockspaceIdentity> joined) throws LeaseFailure {
     boolean isSameStore = former.has(joined) && !former.isCopy(next.store());
     if (joined.isEmpty() || former.identity().isEmpty() || isSameStore) {
       return;
@@ -207,6 +211,9 @@ public record StoreSwitch(
       Fields fields = new Fields().put("path", next.store().path());
       former.store().records().replace(SUCCESSOR, SUCCESSOR_KIND.encode(fields));
     } catch (IOException e) {
+      if (Reason.isNoAnswer(e)) {
+        throw LeaseFailure.unavailable(Reason.of(e));
+      }
       // The former store is not there any more, so no host comes back to it.
     }
   }

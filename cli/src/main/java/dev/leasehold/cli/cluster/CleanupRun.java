@@ -7,6 +7,7 @@ import dev.leasehold.cluster.cleanup.CleanupReport;
 import dev.leasehold.cluster.cleanup.KnownDisks;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
@@ -24,6 +25,8 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
@@ -83,6 +86,12 @@ final class CleanupRun {
       return cleaner.report();
     } catch (StorageException e) {
       throw Faults.of(e);
+    } catch (UncheckedIOException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "no lease is removed, because the records of guests cannot be read: %s\nFix that, and run this again."
+              .formatted(Printable.line(Reason.of(e))),
+          e);
     } finally {
       terminal.endProgress();
     }
@@ -99,6 +108,11 @@ final class CleanupRun {
           .map(GuestRecord.RecordedLease::name)
           .collect(Collectors.toSet());
     } catch (IOException e) {
+      // Leases are cleaned up without the key, too. A missing lockspace has its own message.
+      boolean isForbidden = e instanceof ClusterKeyException || e instanceof AccessDeniedException;
+      if (!isForbidden && directory.store().hasLockspace()) {
+        throw new UncheckedIOException(e);
+      }
       terminal.printError(
           "the records of guests cannot be read, so this cleanup may cancel the failover of a guest"
               + " that is down now: "

@@ -14,7 +14,6 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
-import dev.leasehold.console.TimedFileAccess;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.ha.host.RestoredGuest;
@@ -115,7 +114,7 @@ final class RecoveryPart {
     if (former.path().equals(store.path())) {
       return;
     }
-    if (!hasLockspace && TimedFileAccess.call(former::hasLockspace, false)) {
+    if (showsLockspace(former) && !hasLockspace) {
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
           "%s has no lockspace, but this host's lease store %s has one\nCheck the path. If that storage is given up, unmount it first."
@@ -123,6 +122,24 @@ final class RecoveryPart {
     }
     terminal.print(
         "This host has had its leases in ANOTHER PLACE so far: %s.\n".formatted(former.path()));
+  }
+
+  /**
+   * Whether the former store still has a lockspace. Storage that does not answer gives only a
+   * warning, because its loss is the usual reason for a recovery.
+   */
+  private boolean showsLockspace(LeaseStore former) {
+    try {
+      return former.lockspace().isPresent();
+    } catch (LeaseException e) {
+      if (!Reason.isNoAnswer(e)) {
+        return former.hasLockspace();
+      }
+      terminal.printError(
+          "%s does not answer, so it is not known whether a host still uses it; make sure that its storage is switched off"
+              .formatted(former.path()));
+      return false;
+    }
   }
 
   private boolean recover(HostRecovery.Damage damage, Choices choices, Path scratch)
@@ -238,7 +255,7 @@ final class RecoveryPart {
     for (LeaseStore used : recovery.stores()) {
       terminal.progress("making sure that no host uses " + used.path());
       Optional<String> live =
-          TimedFileAccess.call(used::hasLockspace, used.equals(store))
+          (used.equals(store) ? store.hasLockspace() : showsLockspace(used))
               ? Recovery.liveHost(
                   machine.system(), used, files.config().timing(), HostPorts.pause())
               : Optional.empty();

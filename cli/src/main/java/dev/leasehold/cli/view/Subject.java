@@ -8,6 +8,7 @@ import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
@@ -37,6 +38,7 @@ import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.LeaseQuery;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunRecord;
+import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -250,6 +252,11 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
       try {
         view.read(() -> record.set(readRecord(view)));
       } catch (IOException e) {
+        if (Reason.isNoAnswer(e)) {
+          String message = "the record of guest %s cannot be read: %s; check the storage";
+          throw new Failure(
+              ExitCode.IO_ERROR, Printable.line(message.formatted(operand, Reason.of(e))), e);
+        }
         // This user or this host has no key, so no record can be compared.
       }
     }

@@ -83,6 +83,13 @@ class CleanupCommandTest {
   }
 
   @Test
+  void nothingIsRemovedWhileTheRecordsOfGuestsCannotBeRead() throws Exception {
+    Files.createFile(ground.file("guests"));
+    assertThatThrownBy(() -> run("--older-than", "0")).hasMessageContaining("no lease is removed");
+    assertThat(exists(gone)).isTrue();
+  }
+
+  @Test
   void jsonOfADryRun() throws Exception {
     Path old = Files.createFile(ground.file(TemporaryName.of(7)));
     Files.setLastModifiedTime(old, FileTime.from(Instant.now().minus(Duration.ofHours(30))));

@@ -162,7 +162,7 @@ final class DirectoryStore extends LeaseStore {
       throw LeaseFailure.unavailable(absence.get());
     }
     if (host.typeOf(address.lockspacePath()) == FileType.MISSING) {
-      return false;
+      return hasLockspace(); // A file also seems to be missing while its storage fails.
     }
     try {
       host.changeOwner(address.lockspacePath(), config.uid(), config.gid());

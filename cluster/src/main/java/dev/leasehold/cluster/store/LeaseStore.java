@@ -27,6 +27,7 @@ import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.storage.Block;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.Outcome;
+import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
@@ -231,12 +232,16 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   /** Creates the lockspace of a prepared store, unless another host is faster. */
   public abstract void createLockspace(UUID identity, LeaseholdConfig config) throws LeaseFailure;
 
-  /** Whether a lockspace can be opened in the store, be it sound or not. */
+  /**
+   * Whether the store has a lockspace, be it sound or not. This is also true if the storage does
+   * not answer, so that the caller goes on to read the lockspace, and gets the error.
+   */
   public final boolean hasLockspace() {
     try (BlockStore _ = storage.openReadOnly(address.lockspacePath(), TIMEOUT)) {
       return true;
     } catch (StorageException e) {
-      return host.typeOf(address.lockspacePath()) != HostSystem.FileType.MISSING;
+      return Reason.isNoAnswer(e)
+          || host.typeOf(address.lockspacePath()) != HostSystem.FileType.MISSING;
     }
   }
 

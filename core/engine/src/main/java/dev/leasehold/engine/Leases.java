@@ -265,7 +265,7 @@ public interface Leases {
    * storage.
    *
    * @return empty if it is free; several if it is shared
-   * @throws LeaseException as {@link #readResource}
+   * @throws LeaseException as {@link #readResource}; also if a holder's note cannot be read
    */
   List<LeaseHolder> whoHolds(ResourceLocation where) throws LeaseException;
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.storage;
 
+import dev.leasehold.ondisk.LeaseException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.AccessDeniedException;
@@ -11,6 +12,7 @@ import java.nio.file.FileSystemLoopException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.util.Objects;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -29,7 +31,31 @@ public final class Reason {
   public static final String CUT_OFF =
       "the file server did not answer, and the request was cancelled";
 
+  /** How the JDK words the errors of {@link #isNoAnswer}. It does not give their numbers. */
+  private static final Pattern NO_ANSWER =
+      Pattern.compile(
+          "(?i)(input/output error|remote I/O error|timed out|is not connected|host is down|%s)$"
+              .formatted(CUT_OFF));
+
   private Reason() {}
+
+  /**
+   * Whether a read has timed out, or its storage has failed. Such a failure says nothing about the
+   * file, unlike the answer that the file is missing, damaged or forbidden.
+   */
+  public static boolean isNoAnswer(Throwable why) {
+    return switch (why) {
+      case StorageException fault -> isNoAnswer(fault.toLeaseException());
+      case LeaseException fault ->
+          switch (fault.code()) {
+            case AIO_TIMEOUT, EAGAIN, EIO, ENOTCONN, EREMOTEIO, ETIMEDOUT -> true;
+            default -> false;
+          };
+      default ->
+          NO_ANSWER.matcher(of(why)).find()
+              || (why.getCause() instanceof Exception cause && isNoAnswer(cause));
+    };
+  }
 
   /**
    * The reason for a failure, without the path, which the caller adds. For a bug in our code it
@@ -47,6 +73,7 @@ public final class Reason {
       case FileSystemException fault when fault.getReason() != null -> explained(fault.getReason());
       case IOException fault when fault.getMessage() != null -> explained(fault.getMessage());
       case StorageException fault -> String.valueOf(fault.getMessage());
+      case LeaseException fault -> fault.detail();
       case IOException _ -> "input or output failed";
       case IllegalStateException told when told.getMessage() != null -> told.getMessage();
       case InterruptedException _ -> "it was cancelled";

@@ -13,6 +13,17 @@ import org.junit.jupiter.api.Test;
 
 class ReasonTest {
   @Test
+  void aFailureOfTheStorageIsNoAnswerButAMissingFileIsAnAnswer() {
+    StorageException late = new StorageException(StorageException.TIMED_OUT, "/a", "/a is late");
+    assertThat(Reason.isNoAnswer(new IOException("wrapped", late))).isTrue();
+    assertThat(Reason.isNoAnswer(new FileSystemException("/a", null, "Host is down"))).isTrue();
+    assertThat(Reason.isNoAnswer(new IOException("Unknown error 512"))).isTrue();
+    assertThat(Reason.isNoAnswer(new NoSuchFileException("/timed out"))).isFalse();
+    assertThat(Reason.isNoAnswer(new StorageException(2, "/a", "/a is missing"))).isFalse();
+    assertThat(Reason.of(late.toLeaseException())).isEqualTo("/a is late");
+  }
+
+  @Test
   void saysWhyInsteadOfWhichClass() {
     assertThat(Reason.of(new NoSuchFileException("/a"))).isEqualTo("it does not exist");
     assertThat(Reason.of(new AccessDeniedException("/a"))).isEqualTo("permission denied");

@@ -13,6 +13,7 @@ import dev.leasehold.libvirt.domain.DomainXml;
 import dev.leasehold.libvirt.domain.TrustedDefinitions.Vetted;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.Target;
+import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
@@ -172,32 +173,35 @@ public final class BackingFiles {
       DomainXml definition, Predicate<String> isDoubted) {
     return definition.qcow2WithoutDataFile(ConfigFiles.RUNNING_GUESTS).stream()
         .filter(isDoubted)
-        .filter(image -> dataFileOf(image).filter(it -> !isPlainNeighbour(it, image)).isPresent())
-        .findFirst()
-        .map(
-            ("the image %s keeps its data in another file, which no definition names, and which"
-                    + " lies neither beside the image nor on shared storage")
-                ::formatted);
+        .flatMap(image -> dataFileRefusal(image).stream())
+        .findFirst();
   }
 
-  /**
-   * Returns the name of the data file in the header of an image, if the image has a data file. The
-   * name is the empty string unless the header has exactly one, in printable ASCII.
-   */
-  private static Optional<String> dataFileOf(String image) {
+  private static Optional<String> dataFileRefusal(String image) {
     try {
       ByteBuffer header = headerOf(image);
       boolean hasDataFile =
           header.limit() >= FEATURES + Long.BYTES
               && header.getInt(VERSION) >= 3
               && (header.getLong(FEATURES) & HAS_DATA_FILE) != 0;
-      return hasDataFile ? Optional.of(dataFileNameIn(header)) : Optional.empty();
+      return hasDataFile && !isPlainNeighbour(dataFileNameIn(header), image)
+          ? Optional.of(
+              ("the image %s keeps its data in another file, which no definition names, and which"
+                      + " lies neither beside the image nor on shared storage")
+                  .formatted(image))
+          : Optional.empty();
     } catch (IOException e) {
+      if (Reason.isNoAnswer(e)) {
+        return Optional.of("the image %s cannot be checked: %s".formatted(image, Reason.of(e)));
+      }
       return Optional.empty(); // The image is missing, or only the guest's own user may read it.
     }
   }
 
-  /** Reads the header extensions. Each has a type, a length, and data that is padded to 8 bytes. */
+  /**
+   * Returns the name of the data file, or the empty string unless the header has exactly one name,
+   * in printable ASCII. Each header extension has a type, a length, and data padded to 8 bytes.
+   */
   private static String dataFileNameIn(ByteBuffer header) {
     List<String> names = new ArrayList<>();
     long at =

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
@@ -145,8 +146,8 @@ public final class DiskIdentities {
   }
 
   /** Whether a path leads to the very file or directory that a guest had on another host. */
-  boolean isShared(List<DiskIdentity> known, String path) {
-    Optional<DiskIdentity> here = find(path);
+  boolean isShared(List<DiskIdentity> known, String path, Consumer<IOException> onFault) {
+    Optional<DiskIdentity> here = find(path, onFault);
     return here.isPresent()
         && among(known, path)
             .map(had -> had.isSame(here.get(), false))
@@ -177,8 +178,12 @@ public final class DiskIdentities {
     return identities.stream().filter(it -> it.path().equals(path)).findFirst();
   }
 
-  /** The identity of a path; empty if nothing is there. */
+  /** The identity of a path; empty if nothing is there, or if its storage fails. */
   Optional<DiskIdentity> find(String path) {
+    return find(path, _ -> {});
+  }
+
+  private Optional<DiskIdentity> find(String path, Consumer<IOException> onFault) {
     try {
       Path real = Path.of(path).toRealPath();
       return switch (Target.of(real)) {
@@ -191,7 +196,10 @@ public final class DiskIdentities {
     } catch (AccessDeniedException e) {
       // The file server denies root the access (root_squash).
       return inFileSystem(path, Path.of(path).normalize(), 0);
-    } catch (IOException | InvalidPathException e) {
+    } catch (IOException e) {
+      onFault.accept(e);
+      return Optional.empty();
+    } catch (InvalidPathException e) {
       return Optional.empty();
     }
   }

@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
@@ -88,15 +89,20 @@ record FirmwareFile(FirmwareKind kind, Path file, OptionalInt ownUser) {
    * Returns when the file was written last; empty if it is missing or empty. A power cut can leave
    * an empty file, because swtpm does not flush its state.
    */
-  Optional<Instant> written() {
-    return describe().filter(it -> it.size() > 0).map(DirectoryEntry::modified);
+  Optional<Instant> written(Consumer<IOException> onFault) {
+    return describe(onFault).filter(it -> it.size() > 0).map(DirectoryEntry::modified);
   }
 
   /** Describes the file; empty if it is missing or out of reach. */
   Optional<DirectoryEntry> describe() {
+    return describe(_ -> {});
+  }
+
+  private Optional<DirectoryEntry> describe(Consumer<IOException> onFault) {
     try (OpenDirectory directory = openDirectory()) {
       return directory.find(name());
     } catch (IOException e) {
+      onFault.accept(e);
       return Optional.empty();
     }
   }

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -49,6 +50,9 @@ public final class FirmwareState implements FirmwareFiles {
 
   /** Variables in a local file outside libvirt's directory, which are never copied. */
   private final Optional<Copy> uncopied;
+
+  /** The files whose storage has not answered. They seem to be missing, but may be the newest. */
+  private final Map<FirmwareKind, IOException> unanswered = new ConcurrentHashMap<>();
 
   private final Consumer<String> log;
 
@@ -79,7 +83,8 @@ public final class FirmwareState implements FirmwareFiles {
           new DiskIdentities(leases)
               .isShared(
                   recorded.map(it -> it.record().guest().identities()).orElse(List.of()),
-                  file.place().toString());
+                  file.place().toString(),
+                  fault -> noteFault(file.kind(), fault));
       files.put(file, new Copy(file.kind(), Optional.empty(), isSameFile, isShared, content));
     }
     this.uncopied =
@@ -139,13 +144,20 @@ public final class FirmwareState implements FirmwareFiles {
                       Copy copy = it.getValue();
                       return new Copy(
                           copy.kind(),
-                          it.getKey().written(),
+                          it.getKey().written(fault -> noteFault(copy.kind(), fault)),
                           copy.isSameFile(),
                           copy.isShared(),
                           copy.recorded());
                     }),
             uncopied.stream())
         .toList();
+  }
+
+  /** Notes why a file could not be examined, for {@link #restore}. */
+  void noteFault(FirmwareKind kind, IOException fault) {
+    if (Reason.isNoAnswer(fault)) {
+      unanswered.put(kind, fault);
+    }
   }
 
   private List<FirmwareFile> filesOf(Set<FirmwareKind> kinds) {
@@ -159,6 +171,15 @@ public final class FirmwareState implements FirmwareFiles {
 
   @Override
   public void restore(GuestArchive archive, Set<FirmwareKind> kinds) throws IOException {
+    for (FirmwareKind kind : kinds) {
+      IOException fault = unanswered.get(kind);
+      if (fault != null) {
+        throw new IOException(
+            "the file with its %s cannot be examined: %s"
+                .formatted(kind.displayName(), Reason.of(fault)),
+            fault);
+      }
+    }
     Optional<String> conflict =
         kinds.contains(FirmwareKind.UEFI_VARIABLES) ? conflict(domain) : Optional.empty();
     if (conflict.isPresent()) {
@@ -197,7 +218,7 @@ public final class FirmwareState implements FirmwareFiles {
 
   private static Map<FirmwareKind, Instant> timesOf(List<FirmwareFile> files) {
     Map<FirmwareKind, Instant> times = new EnumMap<>(FirmwareKind.class);
-    files.forEach(file -> file.written().ifPresent(time -> times.put(file.kind(), time)));
+    files.forEach(file -> file.written(_ -> {}).ifPresent(time -> times.put(file.kind(), time)));
     return times;
   }
 

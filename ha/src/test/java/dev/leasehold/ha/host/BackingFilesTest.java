@@ -122,6 +122,13 @@ class BackingFilesTest {
   }
 
   @Test
+  void aHeaderThatCannotBeReadDoesNotPassTheCheck() {
+    // A read at the start of this file fails with EIO, because nothing is mapped at address 0.
+    assertThat(afterOutage(Optional.of(on("/proc/self/mem"))).unfit().orElseThrow())
+        .contains("cannot be checked");
+  }
+
+  @Test
   void aNewBackingImageMustNotLeadQemuElsewhere() {
     String descriptor = on("/share/v.vmdk").replace("qcow2", "vmdk");
     String socket =

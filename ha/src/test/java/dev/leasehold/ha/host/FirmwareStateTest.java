@@ -3,6 +3,7 @@ package dev.leasehold.ha.host;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.ha.control.FirmwareFiles.Copy;
 import dev.leasehold.ha.control.FirmwareFiles.Recorded;
@@ -16,6 +17,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -58,6 +60,19 @@ class FirmwareStateTest {
   void theStateOfATpm12DoesNotSuitATpm2() throws IOException {
     assertThat(recordedAfterEdit("/plain.fd", "2.0"))
         .containsExactly(Recorded.PRESENT, Recorded.MISFIT);
+  }
+
+  @Test
+  void aFileWhoseStorageHasNotAnsweredIsNotReplaced() throws IOException {
+    FirmwareState state =
+        new FirmwareState(
+            GuestFiles.parse(definition("/plain.fd", "2.0")).orElseThrow(),
+            Optional.empty(),
+            leases,
+            _ -> {});
+    state.noteFault(FirmwareKind.TPM_STATE, new IOException("Input/output error"));
+    assertThatThrownBy(() -> state.restore(GuestArchive.EMPTY, Set.of(FirmwareKind.TPM_STATE)))
+        .hasMessageEndingWith("cannot be examined: Input/output error");
   }
 
   @Test

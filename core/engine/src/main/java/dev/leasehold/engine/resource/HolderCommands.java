@@ -83,14 +83,14 @@ public final class HolderCommands implements Leases {
     this.notes = new HolderNotes(context);
     LeaseFiles files = new LeaseFiles(ports, devices, lease -> creationGuard.objectionTo(lease));
     this.restoreCommand = new RestoreCommand(context, files, notes);
-    LeaseHolders holders = new LeaseHolders(context);
+    LeaseHolders holders = new LeaseHolders(context, _ -> {});
     this.lateWrites = new UnsettledLeases(context);
     this.releaser = new Releaser(context, files, lateWrites);
 
     this.acquireCommand = new AcquireCommand(context, files, releaser, holders, notes, admissions);
     this.converter = new ConvertCommand(context, releaser, lateWrites, notes);
     this.asks = new RequestCommand(context, stopper);
-    this.areas = new LeaseAreas(context, holders);
+    this.areas = new LeaseAreas(context);
     this.resumeCommand =
         new ResumeCommand(
             context, files, releaser, lateWrites, stopper, notes, ConcurrentHashMap.newKeySet());

@@ -21,7 +21,7 @@ import java.util.List;
 import java.util.Optional;
 
 /** Reads and initialises lease areas without holding their leases. Thread-safe. */
-record LeaseAreas(EngineContext context, LeaseHolders holders) {
+record LeaseAreas(EngineContext context) {
 
   /** What is done with the first disk of a lease. */
   @FunctionalInterface
@@ -58,10 +58,17 @@ record LeaseAreas(EngineContext context, LeaseHolders holders) {
   /** Lists a lease's holders: local ones from the table, all others from the disk. */
   List<LeaseHolder> whoHolds(ResourceLocation where) throws LeaseException {
     MemberLockspace member = context.directory().joined(where.id().lockspace()).orElse(null);
+    List<LeaseException> faults = new ArrayList<>();
+    LeaseHolders holders = new LeaseHolders(context, faults::add);
     List<LeaseHolder> found =
         inspect(
             where,
             (disk, timeout) -> holders.all(disk, owners(where, disk, timeout), member, timeout));
+    for (LeaseException fault : faults) {
+      if (fault.code() != ErrorCode.EMSGSIZE) { // A file that ends before its notes has none.
+        throw fault;
+      }
+    }
     List<LeaseHolder> holdings = new ArrayList<>();
     for (Resource resource : context.table().find(where.id()).stream().toList()) {
       resource.tokens().stream().filter(Token::granted).map(holders::local).forEach(holdings::add);

@@ -23,15 +23,18 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Finds out who holds a lease, for messages and status: from the leader record, from the holder's
  * note (docs/internals/holder-note.md) and from the owner's delta record. What cannot be read is
- * left out; no decision about a lease depends on this class.
+ * left out.
+ *
+ * @param unreadNote is told why a holder's note could not be read
  */
-record LeaseHolders(EngineContext context) {
+record LeaseHolders(EngineContext context, Consumer<LeaseException> unreadNote) {
 
   /** A holder on this host. */
   LeaseHolder local(Token token) {
@@ -169,7 +172,7 @@ record LeaseHolders(EngineContext context) {
         note.isPresent());
   }
 
-  private static Optional<HolderNote> ownersNote(
+  private Optional<HolderNote> ownersNote(
       LeaseDisk disk, LeaderRecord leader, Duration timeout) {
     return leader
         .geometry()
@@ -177,12 +180,13 @@ record LeaseHolders(EngineContext context) {
         .filter(found -> found.describes(leader));
   }
 
-  private static Optional<HolderNote> note(
+  private Optional<HolderNote> note(
       LeaseDisk disk, Geometry sizes, long at, Duration timeout) {
     LeaseArea area = new LeaseArea(disk.store(), disk.offset(), sizes);
     try {
       return area.readRecord(at, timeout, HolderNote::decode);
     } catch (LeaseException e) {
+      unreadNote.accept(e);
       return Optional.empty();
     }
   }
@@ -199,7 +203,7 @@ record LeaseHolders(EngineContext context) {
     }
   }
 
-  private static Optional<HolderNote> sharedNote(
+  private Optional<HolderNote> sharedNote(
       LeaseDisk disk, Geometry sizes, long hostId, Duration timeout) {
     LeaseArea area = new LeaseArea(disk.store(), disk.offset(), sizes);
     try {
@@ -208,6 +212,7 @@ record LeaseHolders(EngineContext context) {
       return note(disk, sizes, sizes.sharedNoteOffset(hostId), timeout)
           .filter(found -> found.describes(hostId, sector));
     } catch (LeaseException e) {
+      unreadNote.accept(e);
       return Optional.empty();
     }
   }

@@ -5,6 +5,7 @@ import static dev.leasehold.engine.resource.FakeHost.created;
 import static dev.leasehold.engine.resource.FakeHost.exclusive;
 import static dev.leasehold.engine.resource.FakeHost.shared;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.holder.HolderId;
@@ -279,6 +280,28 @@ class CulpritTest {
           assertThat(one.engine.readOwners(World.at("a")).sharers())
               .extracting(LeaseOwners.Owner::hostId)
               .containsExactly(1L, 2L);
+        });
+  }
+
+  @Test
+  void aNoteThatCannotBeReadIsNotTakenForAMissingNote() throws Exception {
+    World.run(
+        world -> {
+          world.format("a", "b");
+          FakeHost one = world.host(1);
+          FakeHost two = world.host(2);
+          one.granted(one.holder(10), exclusive("a"), shared("b"));
+          world.pass(1);
+          world.storage.always(
+              op ->
+                  op.reads(World.path("a"), Geometry.SECTOR_512.noteOffset())
+                      || op.reads(World.path("b"), Geometry.SECTOR_512.sharedNoteOffset(1)),
+              Fault.EIO);
+          assertThatThrownBy(() -> two.engine.whoHolds(World.at("a"))).hasMessageContaining("EIO");
+          assertThatThrownBy(() -> two.engine.whoHolds(World.at("b"))).hasMessageContaining("EIO");
+          assertThat(
+                  two.refused(two.holder(20), ErrorCode.ACQUIRE_IDLIVE, exclusive("a")).message())
+              .contains("kvm1");
         });
   }
 
