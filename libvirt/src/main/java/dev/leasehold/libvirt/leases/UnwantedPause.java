@@ -5,8 +5,11 @@ import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.engine.resource.GrantedLease;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.lease.LeaseOwners;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.DomainStatus;
+import dev.leasehold.libvirt.domain.DomainStatus.Operation;
+import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.ShellWord;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -22,11 +25,11 @@ import java.util.Set;
  *
  * <p>The guest may be resumed only if this daemon has refused that one attempt, and nobody else can
  * have written to the guest's disks since it last ran. The versions of the leases prove the latter:
- * every acquisition by another host, shared or exclusive, uses up a version. A failed ballot of
- * this host may use one up too, and a restart of the daemon loses the proof. A person must decide
- * then.
+ * every acquisition by another process uses up a version, except that a destination which takes an
+ * offered share only leaves a later version in its dblock. A failed ballot may leave the same
+ * traces, and a restart of the daemon loses the proof. A person must decide then.
  *
- * <p>Only {@link #isLeftPaused} is thread-safe. No method does I/O on shared storage.
+ * <p>Only {@link #isLeftPaused} is thread-safe.
  */
 final class UnwantedPause {
   /** The line in a guest's memo that stands for {@link #isMeantToRun}. */
@@ -45,10 +48,10 @@ final class UnwantedPause {
   private final HeldLeases held;
   private final GuestLeases leases;
 
-  /** For each lease, the last version at which the guest's memory is known to match the disk. */
+  /** For each lease, the version that the process held exclusively when the guest last ran. */
   private final Map<ResourceId, Long> proven = new HashMap<>();
 
-  /** The leases that the process held exclusively in their proven version when last observed. */
+  /** The leases that the process held exclusively when last observed, with no version missed. */
   private Set<ResourceId> intact = Set.of();
 
   /**
@@ -84,16 +87,18 @@ final class UnwantedPause {
     // The overlay of a snapshot joins a paused guest, and has no earlier state.
     List<ResourceId> added =
         needs.exclusive().stream()
-            .filter(it -> needs.isComplete() && !needs.listed().containsKey(it.key()))
+            .filter(it -> needs.is(Operation.SNAPSHOT) && !needs.listed().containsKey(it.key()))
             .flatMap(it -> leases.heldFor(it).stream().map(Need::id))
             .filter(id -> !proven.containsKey(id))
             .toList();
     Set<ResourceId> now = new HashSet<>();
     for (GrantedLease lease : granted) {
       ResourceId id = lease.where().id();
-      if (lease.mode() == HoldMode.EXCLUSIVE
-          && (needs.runs() || added.contains(id) || followsProven(id, lease.lver()))) {
+      boolean isExclusive = lease.mode() == HoldMode.EXCLUSIVE;
+      if (isExclusive && (needs.runs() || added.contains(id))) {
         proven.put(id, lease.lver());
+        now.add(id);
+      } else if (isExclusive && followsProven(id, lease.lver())) {
         now.add(id);
       }
     }
@@ -135,7 +140,7 @@ final class UnwantedPause {
   }
 
   /**
-   * Fails unless the daemon may resume the guest now. Call {@link #observe} first.
+   * Fails unless the daemon may resume the guest now. Call {@link #observe} first. Blocks on storage.
    *
    * @param own all leases that the guest needs exclusively
    * @throws LeaseFailure with the doubt, and what the administrator can do
@@ -164,9 +169,27 @@ final class UnwantedPause {
       throw doubt("one of its disks may have no lease");
     }
     for (Need lease : own) {
-      if (!intact.contains(lease.id())) {
+      Long version = proven.get(lease.id());
+      if (version == null || !intact.contains(lease.id()) || hasLaterBallot(lease, version)) {
+        proven.remove(lease.id());
         throw doubt("another process may have had " + lease.described() + " meanwhile");
       }
+    }
+  }
+
+  /** Whether another host has written a dblock for a later version of a lease that we own. */
+  private boolean hasLaterBallot(Need lease, long version) throws LeaseFailure {
+    try {
+      LeaseOwners found = services.manager().leases().readOwners(lease.where());
+      Map<Long, Long> others = new HashMap<>(found.newestBallots());
+      services
+          .manager()
+          .lockspaces()
+          .find(lease.id().lockspace())
+          .ifPresent(joined -> others.keySet().removeIf(id -> id == joined.spec().hostId()));
+      return others.values().stream().anyMatch(it -> Long.compareUnsigned(it, version) > 0);
+    } catch (LeaseException e) {
+      throw LeaseFailure.unavailable(lease.described(), e);
     }
   }
 

@@ -11,8 +11,10 @@ import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.libvirt.leases.Wanted;
 import dev.leasehold.libvirt.virtlockd.rpc.LockCall;
+import dev.leasehold.testkit.Waiting;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -94,6 +96,21 @@ class InterruptedSnapshotTest {
 
     try (DiskLeases next = restartWith(memoAtRequest.get("/srv/unanswered"))) {
       assertThat(leasedDisks(next)).containsExactlyInAnyOrder(BASE, "/srv/answered");
+    }
+  }
+
+  @Test
+  void theNextDaemonReportsAGuestThatWasLeftPaused() throws Exception {
+    host.notes("web1", GuestState.RUNNING, BASE);
+    call(new LockCall.ReleaseResource("", BASE, 0));
+    host.notes("web1", GuestState.LEFT_PAUSED, BASE);
+    try (DiskLeases next = restartWith(memo)) {
+      Waiting.until(
+          "the problem of the paused guest",
+          Duration.ofMinutes(1),
+          () ->
+              next.problems().stream()
+                  .anyMatch(it -> it.urgent() && it.cause().contains("does not know why")));
     }
   }
 

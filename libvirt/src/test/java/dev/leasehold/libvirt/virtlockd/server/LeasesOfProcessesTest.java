@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.virtlockd.server;
 
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.API_ERROR;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.LEFT_PAUSED;
 import static dev.leasehold.libvirt.virtlockd.server.GuestState.POST_COPY;
 import static dev.leasehold.libvirt.virtlockd.server.GuestState.RECEIVED;
 import static dev.leasehold.libvirt.virtlockd.server.GuestState.RECEIVING;
@@ -23,12 +25,14 @@ import dev.leasehold.libvirt.virtlockd.rpc.LockCall;
 import dev.leasehold.libvirt.virtlockd.rpc.RpcError;
 import dev.leasehold.ondisk.LeaseException;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -55,10 +59,14 @@ class LeasesOfProcessesTest {
   private TestHost two;
   private TestHost three;
 
+  /** The names of the guests that the first host has asked libvirt to resume. */
+  private final List<String> resumed = new CopyOnWriteArrayList<>();
+
   @BeforeAll
   void threeHosts() throws IOException {
     Path leases = Files.createDirectory(directory.resolve("leases"));
     one = host(1, leases);
+    one.leases.resumeBy(guest -> resumed.add(guest.name()));
     two = host(2, leases);
     three = host(3, leases);
   }
@@ -503,6 +511,108 @@ class LeasesOfProcessesTest {
     Qemu destination = Qemu.on(two, "copied").is(RECEIVING_COPY, "/srv/duplicate");
     assertThat(destination.exec()).isEqualTo(GRANTED);
     assertThat(destination.holds("/srv/duplicate")).isEqualTo(EXCLUSIVE);
+  }
+
+  // ---- guests that libvirt leaves paused ----
+
+  /** Damages the leader record in the file of a lease, or repairs it again. */
+  private static void flipLeaderBit(LeaseSnapshot lease) throws IOException {
+    try (RandomAccessFile file =
+        new RandomAccessFile(lease.where().disks().getFirst().path(), "rwd")) {
+      int first = file.read();
+      file.seek(0);
+      file.write(first ^ 1);
+    }
+  }
+
+  /** Takes a guest to the switch-over for a host with sanlock, and damages its released lease. */
+  private static LeaseSnapshot yieldAndDamage(Qemu source, String disk) throws Exception {
+    LeaseSnapshot lease = source.lease(disk).orElseThrow();
+    switchOver(source, disk);
+    eventually(
+        "true",
+        () ->
+            String.valueOf(
+                source.host().manager.leases().readOwners(lease.where()).leader().isFree()));
+    flipLeaderBit(lease);
+    return lease;
+  }
+
+  private void awaitStaysPaused(Qemu guest, String doubt) throws Exception {
+    eventually(".*NOT_RESUMED " + guest.name() + ": [^;]*; " + doubt + ".*", this::problems);
+    assertThat(resumed).doesNotContain(guest.name());
+  }
+
+  @Test
+  void aRefusedSourceIsResumedOnceItHasTheNextVersionOfItsLease() throws Exception {
+    String disk = "/srv/stalled";
+    Qemu source = Qemu.on(one, "stalled").boot(disk);
+    LeaseSnapshot lease = yieldAndDamage(source, disk);
+    assertThat(source.is(SENDING_FAILED, disk).acquire(disk)).isNotEqualTo(GRANTED);
+    awaitStaysPaused(source.is(LEFT_PAUSED, disk), "[^;]*" + disk);
+
+    flipLeaderBit(lease);
+    eventually(".*stalled.*", resumed::toString);
+    assertThat(source.holds(disk)).isEqualTo(EXCLUSIVE);
+    source.is(RUNNING, disk);
+    eventually("false", () -> String.valueOf(problems().contains("NOT_RESUMED stalled")));
+  }
+
+  /** The destination ends before it has recorded itself as the last writer. */
+  @Test
+  void aRefusedSourceStaysPausedIfTheDestinationWasAllowedToRun() throws Exception {
+    String disk = "/srv/doubt";
+    Qemu source = Qemu.on(one, "doubt").boot(disk);
+    LeaseSnapshot lease = source.lease(disk).orElseThrow();
+    Qemu destination = destination("doubt", disk);
+    switchOver(source, disk);
+    assertThat(destination.is(RECEIVED, disk).acquire(disk)).isEqualTo(GRANTED);
+    destination.end();
+    eventually(
+        "true",
+        () ->
+            String.valueOf(
+                one.manager.leases().readOwners(lease.where()).leader().isFree()
+                    && two.manager.state().resources().leases().stream()
+                        .noneMatch(it -> it.where().id().equals(lease.where().id()))));
+    flipLeaderBit(lease);
+    assertThat(source.is(SENDING_FAILED, disk).acquire(disk)).isNotEqualTo(GRANTED);
+    flipLeaderBit(lease);
+    awaitStaysPaused(source.is(API_ERROR, disk), "another process may have had disk " + disk);
+  }
+
+  /** A process on the same host leaves no dblock of its own. */
+  @Test
+  void aRefusedSourceStaysPausedIfItHasMissedAVersionOfItsLease() throws Exception {
+    String disk = "/srv/missed";
+    Qemu source = Qemu.on(one, "missed").boot(disk);
+    switchOver(source, disk);
+    source.awaitHolds(disk, NONE);
+    Qemu other = Qemu.on(one, "between").is(STARTING, disk);
+    eventually(GRANTED, () -> other.call(new LockCall.Restrict(0)));
+    assertThat(source.is(SENDING_FAILED, disk).acquire(disk)).startsWith("resource busy");
+    other.end();
+    awaitStaysPaused(source.is(LEFT_PAUSED, disk), "another process may have had disk " + disk);
+  }
+
+  @Test
+  void aRefusedResumeOfAPersonIsNotRepeated() throws Exception {
+    String disk = "/srv/manual";
+    Qemu source = Qemu.on(one, "manual").boot(disk);
+    LeaseSnapshot lease = yieldAndDamage(source, disk);
+    assertThat(source.is(LEFT_PAUSED, disk).acquire(disk)).isNotEqualTo(GRANTED);
+    flipLeaderBit(lease);
+    awaitStaysPaused(source, "the daemon does not know why");
+  }
+
+  @Test
+  void aGuestThatWasRestoredPausedIsNoProblem() throws Exception {
+    Qemu guest = Qemu.on(one, "restored").is(STARTING, "/srv/restored");
+    assertThat(guest.exec()).isEqualTo(GRANTED);
+    // Each further lease shows one more comparison, and the second has begun in the new state.
+    guest.is(LEFT_PAUSED, "/srv/restored /srv/below1").awaitHolds("/srv/below1", SHARED);
+    guest.is(LEFT_PAUSED, "/srv/restored /srv/below2").awaitHolds("/srv/below2", SHARED);
+    assertThat(problems()).doesNotContain("NOT_RESUMED restored");
   }
 
   // ---- network disks (docs/spec/libvirt-lockd.md 8.1) ----
