@@ -123,6 +123,11 @@ public final class Cluster implements AutoCloseable {
     return membership.isJoined();
   }
 
+  /** The {@link dev.leasehold.lease.HostViews#latency} of the lease store. Does not block. */
+  public Duration latency() {
+    return membership.latency();
+  }
+
   /** Returns the lease store. */
   public LeaseStore store() {
     return membership.store();

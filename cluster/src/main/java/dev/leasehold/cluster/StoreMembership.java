@@ -545,6 +545,10 @@ final class StoreMembership implements AutoCloseable {
     return timing.deltaShortDelay(before).plus(timing.renewal()).plusSeconds(10);
   }
 
+  Duration latency() {
+    return lockspaces.latency(name);
+  }
+
   /** The identity of the lockspace that is at the store's path now. */
   Optional<LockspaceIdentity> identity() throws LeaseFailure {
     try {

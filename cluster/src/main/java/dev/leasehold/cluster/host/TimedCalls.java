@@ -2,9 +2,13 @@
 package dev.leasehold.cluster.host;
 
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.linux.IoProgress;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.FutureTask;
@@ -13,12 +17,15 @@ import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
 
 /**
  * Makes file calls on platform threads, and waits for each only up to a time limit. The JDK's file
  * calls block the carrier thread of a virtual thread, and there is only a small number of carriers.
  * So the starts of a few guests on storage that hangs would otherwise stop the renewal of every
- * lease. Thread-safe.
+ * lease.
+ *
+ * <p>The limit begins anew at each answer of the storage ({@link IoProgress}). Thread-safe.
  */
 public final class TimedCalls implements BoundedCalls {
   /** The most concurrent calls. Each occupies a thread for as long as its storage hangs. */
@@ -32,6 +39,7 @@ public final class TimedCalls implements BoundedCalls {
   private final Duration limit;
   private final int max;
   private final Semaphore free;
+  private final Set<IoProgress> running = ConcurrentHashMap.newKeySet();
 
   /**
    * An idle thread waits ten seconds for another file call, because starting a thread is costly.
@@ -53,21 +61,38 @@ public final class TimedCalls implements BoundedCalls {
   TimedCalls(Duration limit, int max) {
     this.limit = limit;
     this.max = max;
-    this.free = new Semaphore(max);
+    this.free = new Semaphore(max, true);
   }
 
   @Override
   public <T> T get(String what, Query<T> call) throws LeaseFailure {
+    return get(what, call, () -> Duration.ZERO);
+  }
+
+  /**
+   * Like {@link #get(String, Query)}, for a call that may wait for the I/O of other threads or
+   * hosts, during which it gets no answer itself.
+   *
+   * @param queueing how much longer than the limit such a wait may last at present
+   */
+  public <T> T get(String what, Query<T> call, Supplier<Duration> queueing) throws LeaseFailure {
     try {
-      if (!free.tryAcquire(limit.toNanos(), TimeUnit.NANOSECONDS)) {
+      if (!awaitTurn()) {
         throw new LeaseFailure(
             LeaseFailure.Kind.HANGS,
             ("%s: not tried, because %s earlier file operations hang in their storage; check that"
                     + " storage")
                 .formatted(what, max));
       }
-      return begun(what, call).get(limit.toNanos(), TimeUnit.NANOSECONDS);
-    } catch (TimeoutException e) {
+      IoProgress progress = new IoProgress();
+      FutureTask<T> task = begun(what, call, progress);
+      for (Duration left = limit; left.isPositive(); ) {
+        try {
+          return task.get(Math.min(left.toNanos(), limit.toNanos()), TimeUnit.NANOSECONDS);
+        } catch (TimeoutException e) {
+          left = limit.plus(queueing.get()).minus(progress.unanswered());
+        }
+      }
       throw late(what);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -78,6 +103,19 @@ public final class TimedCalls implements BoundedCalls {
       }
       throw new IllegalStateException(what, e.getCause());
     }
+  }
+
+  /** Waits for a free thread. Returns false if all the calls that occupy the threads hang. */
+  private boolean awaitTurn() throws InterruptedException {
+    Duration left = limit;
+    while (left.isPositive() && !free.tryAcquire(left.toNanos(), TimeUnit.NANOSECONDS)) {
+      left =
+          running.stream()
+              .map(progress -> limit.minus(progress.unanswered()))
+              .max(Comparator.naturalOrder())
+              .orElse(limit);
+    }
+    return left.isPositive();
   }
 
   /** Makes quick calls on one thread, because a change of threads can cost more than a call. */
@@ -101,20 +139,24 @@ public final class TimedCalls implements BoundedCalls {
     return results;
   }
 
-  private <T> FutureTask<T> begun(String what, Query<T> call) throws LeaseFailure {
+  private <T> FutureTask<T> begun(String what, Query<T> call, IoProgress progress)
+      throws LeaseFailure {
     FutureTask<T> task =
         new FutureTask<>(
             () -> {
               try {
                 return call.get();
               } finally {
+                running.remove(progress);
                 free.release();
               }
             });
     try {
-      threads.execute(task);
+      running.add(progress);
+      threads.execute(() -> progress.track(task));
       return task;
     } catch (OutOfMemoryError e) {
+      running.remove(progress);
       free.release();
       throw LeaseFailure.unavailable(what + ": the system gives no further thread");
     }

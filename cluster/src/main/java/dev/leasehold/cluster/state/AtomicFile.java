@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.state;
 
+import dev.leasehold.linux.IoProgress;
 import dev.leasehold.linux.OpenDirectory;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -116,8 +117,10 @@ public final class AtomicFile {
       C channel = creator.create(temporary);
       try {
         content.writeTo(Channels.newOutputStream(channel));
+        IoProgress.noteAnswer();
         if (flushes && channel instanceof FileChannel cached) {
           cached.force(true);
+          IoProgress.noteAnswer();
         }
         directory.rename(temporary, name);
         return channel;

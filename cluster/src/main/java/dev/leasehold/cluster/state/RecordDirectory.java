@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.state;
 
+import dev.leasehold.linux.IoProgress;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.Threads;
 import java.io.BufferedInputStream;
@@ -134,7 +135,9 @@ public final class RecordDirectory implements Records {
     try (OpenDirectory records = open(false);
         InputStream in =
             new BufferedInputStream(Channels.newInputStream(records.readShared(name)))) {
-      return Optional.of(reader.read(in));
+      T content = reader.read(in);
+      IoProgress.noteAnswer();
+      return Optional.of(content);
     } catch (NoSuchFileException e) {
       return Optional.empty();
     } catch (OpenDirectory.NotRegularFileException e) {

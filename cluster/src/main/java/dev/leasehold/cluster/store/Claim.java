@@ -4,6 +4,8 @@ package dev.leasehold.cluster.store;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import java.time.Duration;
 
 /**
  * Acquires leases exclusively for a change to a store, such as the removal of those leases. They
@@ -33,6 +35,11 @@ public interface Claim extends AutoCloseable {
    *     with ENOENT if it does not exist, or with another error
    */
   void take(ResourceLocation lease) throws LeaseException;
+
+  /** The {@link dev.leasehold.lease.HostViews#latency} of a lockspace; zero if it is unknown. */
+  default Duration latency(Name lockspace) {
+    return Duration.ZERO;
+  }
 
   /**
    * Checks that the lease is still held.

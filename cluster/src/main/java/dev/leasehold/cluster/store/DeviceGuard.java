@@ -4,6 +4,7 @@ package dev.leasehold.cluster.store;
 import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
@@ -33,7 +34,8 @@ final class DeviceGuard {
   /**
    * Adds the guard to the leases of a claim.
    *
-   * @throws LeaseException with EBUSY if it is still in use after ten seconds
+   * @throws LeaseException with EBUSY if it is still in use after ten seconds, or later on slow
+   *     storage
    */
   void take(Name lockspace, Claim claim) throws LeaseException {
     ResourceLocation guard =
@@ -50,7 +52,7 @@ final class DeviceGuard {
           throw e;
         }
         // After one unsuccessful wait, later calls do not wait for the guard again.
-        if (--tries <= 0) {
+        if (--tries + Timing.maxQueueing(claim.latency(lockspace)).dividedBy(PAUSE) <= 0) {
           throw ErrorCode.EBUSY.fault(
               "another process is creating or removing a lease or a record on "
                   + device

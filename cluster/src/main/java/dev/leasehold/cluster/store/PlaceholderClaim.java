@@ -16,8 +16,10 @@ import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -63,6 +65,11 @@ public final class PlaceholderClaim implements Claim {
       throw why.code().fault(why.message());
     }
     held.add(lease.id());
+  }
+
+  @Override
+  public Duration latency(Name lockspace) {
+    return manager.lockspaces().latency(lockspace);
   }
 
   @Override

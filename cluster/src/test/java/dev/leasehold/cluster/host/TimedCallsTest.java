@@ -2,18 +2,23 @@
 package dev.leasehold.cluster.host;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.linux.Threads;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** A latch stands for storage that hangs. */
 class TimedCallsTest {
@@ -44,6 +49,38 @@ class TimedCallsTest {
           });
     }
     assertThat(new TimedCalls(Duration.ofSeconds(2)).getAll("it", calls)).isEqualTo(numbers);
+  }
+
+  @Test
+  void aCallThatGetsAnswersIsAwaitedByItsCallerAndByTheNextCaller(@TempDir Path directory)
+      throws Exception {
+    TimedCalls calls = new TimedCalls(Duration.ofSeconds(3), 1);
+    RecordDirectory records = RecordDirectory.runtime(directory, 1);
+    FutureTask<Boolean> next = new FutureTask<>(() -> calls.get("the next", () -> true));
+    calls.run(
+        "it",
+        () -> {
+          Thread.startVirtualThread(next);
+          for (int i = 0; i < 35; i++) {
+            Threads.sleep(100);
+            assertThatCode(() -> records.remove("record")).doesNotThrowAnyException();
+          }
+        });
+    assertThat(next.get()).isTrue();
+  }
+
+  @Test
+  void aCallMayWaitForOthersOnlyWhileTheStorageIsSlow() {
+    CountDownLatch hangs = new CountDownLatch(1);
+    List<Duration> queueing = new ArrayList<>(List.of(LONG, LONG, Duration.ZERO));
+    TimedCalls calls = new TimedCalls(Duration.ofMillis(20));
+    try {
+      assertThatThrownBy(() -> calls.get("it", () -> awaited(hangs), queueing::removeFirst))
+          .isInstanceOf(LeaseFailure.class);
+      assertThat(queueing).isEmpty();
+    } finally {
+      hangs.countDown();
+    }
   }
 
   @Test

@@ -268,6 +268,9 @@ public interface Lockspaces {
    */
   List<RenewalRecord> renewalHistory(Name lockspace) throws LeaseException;
 
+  /** The {@link dev.leasehold.lease.HostViews#latency} of a lockspace; zero if it is not joined. */
+  Duration latency(Name lockspace);
+
   /**
    * Checks, by the clock that counts suspended time, that this host's lease in the lockspace is
    * still good. Call it after anything that may have taken long, before acting on a lease.

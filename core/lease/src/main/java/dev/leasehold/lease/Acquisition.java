@@ -51,7 +51,7 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
    */
   Won core(AcquireTerms terms, ModeBlock ownMode, Footprint footprint) throws AcquireException {
     // The back-off grows with the number of tries.
-    BackOff backOff = new BackOff(env.random(), Duration.ZERO);
+    BackOff backOff = new BackOff(env.random(), Duration.ZERO, env.hosts().latency());
     try {
       return new PaxosAcquire(disks, env, terms, ownMode, footprint, pause, listener, backOff)
           .run();
@@ -105,7 +105,8 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
     if (offered.isPresent()) {
       return offered.get();
     }
-    BackOff backOff = new BackOff(env.random(), FIRST_WAIT);
+    Duration latency = env.hosts().latency();
+    BackOff backOff = new BackOff(env.random(), FIRST_WAIT, latency);
     int retries = 0;
     while (true) {
       try {
@@ -118,7 +119,7 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
           throw isTransient(e) ? retriesUsedUp(e) : e;
         }
         retries++;
-        if (pause.isCancelled() || !pause.sleep(backOff.next(0))) {
+        if (pause.isCancelled() || !pause.sleep(backOff.next(latency.toNanos()))) {
           throw e;
         }
       }

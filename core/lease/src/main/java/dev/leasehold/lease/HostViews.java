@@ -3,6 +3,7 @@ package dev.leasehold.lease;
 
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
+import java.time.Duration;
 import java.util.Optional;
 
 /**
@@ -44,5 +45,14 @@ public interface HostViews {
    */
   default Optional<HostCensus> census() {
     return Optional.empty();
+  }
+
+  /**
+   * How long one transfer takes at present, judged by this host's last renewals. It is zero if that
+   * is unknown, as when the renewals fail. Use it only to wait longer for the transfers of others,
+   * and never for a time that decides safety.
+   */
+  default Duration latency() {
+    return Duration.ZERO;
   }
 }

@@ -262,4 +262,13 @@ public record Timing(
   public static int recorded(int ioTimeout) {
     return Math.min(ioTimeout, 0xFF);
   }
+
+  /**
+   * How long the work of other guests and hosts may keep a request waiting, on storage with this
+   * {@link HostViews#latency}. A lease device creates one lease or record at a time, so the
+   * failover of a dozen guests is a queue of some hundred transfers.
+   */
+  public static Duration maxQueueing(Duration latency) {
+    return latency.multipliedBy(400);
+  }
 }

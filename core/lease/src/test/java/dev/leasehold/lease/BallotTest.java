@@ -13,6 +13,7 @@ import dev.leasehold.ondisk.Dblock;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.ModeBlock;
+import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
@@ -155,17 +156,31 @@ class BallotTest {
     assertThat(bench.host.pause().waits().getFirst().toMillis()).isLessThanOrEqualTo(1);
   }
 
+  /** A back-off whose random waits are all as long as they can be. */
+  private static BackOff longestBackOff(Duration latency) {
+    return new BackOff(
+        new java.util.Random(1) {
+          @Override
+          public long nextLong(long bound) {
+            return bound - 1;
+          }
+        },
+        Duration.ZERO,
+        latency);
+  }
+
+  @Test
+  void backsOffForAWholeBallotOnSlowStorage() {
+    BackOff backOff = longestBackOff(Duration.ofSeconds(6));
+    long phase = Duration.ofSeconds(6).toNanos();
+    assertThat(backOff.next(phase)).hasSeconds(12);
+    assertThat(backOff.next(phase)).hasSeconds(24);
+    assertThat(backOff.next(phase)).hasSeconds(24);
+  }
+
   @Test
   void backsOffLongerEachTimeButNotForEver() {
-    BackOff backOff =
-        new BackOff(
-            new java.util.Random(1) {
-              @Override
-              public long nextLong(long bound) {
-                return bound - 1;
-              }
-            },
-            java.time.Duration.ZERO);
+    BackOff backOff = longestBackOff(Duration.ofMillis(5));
     long[] millis = new long[14];
     for (int i = 0; i < millis.length; i++) {
       millis[i] = backOff.next(i == 3 ? 20_000_000L : 0).toMillis();

@@ -658,7 +658,11 @@ public final class OpenDirectory implements Closeable {
   }
 
   private <T> T call(SystemCall<T> call) throws IOException {
-    return with(ownerCredentials.or(() -> defaultCredentials), call);
+    try {
+      return with(ownerCredentials.or(() -> defaultCredentials), call);
+    } finally {
+      IoProgress.noteAnswer();
+    }
   }
 
   private static <T> T with(Optional<FileCredentials> credentials, SystemCall<T> call)
@@ -687,6 +691,7 @@ public final class OpenDirectory implements Closeable {
 
   /** Turns a negative errno into the exception, and the message, that the JDK has for it. */
   static int checked(int result, Path file) throws IOException {
+    IoProgress.noteAnswer();
     if (result >= 0) {
       return result;
     }

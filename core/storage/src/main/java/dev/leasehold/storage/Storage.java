@@ -7,7 +7,8 @@ import java.util.List;
 /**
  * The shared storage as this host sees it: opening what exists and publishing new lease files.
  *
- * <p>Every call returns within its timeout plus scheduling delay. Thread-safe.
+ * <p>Every call returns within its timeout plus scheduling delay, except {@link #publish} and
+ * {@link #list}: they make many requests, and their timeout applies to each. Thread-safe.
  */
 public interface Storage {
 

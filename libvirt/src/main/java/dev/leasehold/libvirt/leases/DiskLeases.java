@@ -5,6 +5,7 @@ import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.BoundedCalls;
 import dev.leasehold.cluster.host.TimedCalls;
 import dev.leasehold.cluster.naming.LeaseNaming;
 import dev.leasehold.cluster.naming.NetworkDisks;
@@ -12,6 +13,7 @@ import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.GrantedLease;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.DirectoryScan;
 import dev.leasehold.libvirt.domain.Domain;
@@ -262,7 +264,7 @@ public final class DiskLeases implements AutoCloseable {
     boolean isLocal =
         status.filter(it -> GuestDisks.isLocal(it.domain(), config.localDisks())).isPresent();
     if (!isLocal) {
-      files.run("the record of " + guest, () -> startListener.admit(guest));
+      callListener(guest, () -> startListener.admit(guest));
     }
     if (status.isEmpty()) {
       startListener.startsUnchecked(guest);
@@ -275,15 +277,27 @@ public final class DiskLeases implements AutoCloseable {
       }
       boolean isWitnessed = !isLocal && !status.get().migrates() && inherited.isEmpty();
       if (isWitnessed && status.get().is(Operation.START)) {
-        files.run("the record of " + guest, () -> startListener.starts(guest, status.get()));
+        callListener(guest, () -> startListener.starts(guest, status.get()));
       }
       holder.start(status.get(), inherited);
       if (isWitnessed && keepsRecords()) {
-        files.run("the record of " + guest, () -> startListener.beforeExec(guest, status.get()));
+        callListener(guest, () -> startListener.beforeExec(guest, status.get()));
       }
     } finally {
       holders.releaseUnclaimed(inherited);
     }
+  }
+
+  /** Calls the start listener, which may have to wait for other writers of the store's records. */
+  private void callListener(Guest guest, BoundedCalls.Work call) throws LeaseFailure {
+    boolean _ =
+        files.get(
+            "the record of " + guest,
+            () -> {
+              call.run();
+              return true;
+            },
+            () -> Timing.maxQueueing(cluster.latency()));
   }
 
   private boolean keepsRecords() {
@@ -348,7 +362,7 @@ public final class DiskLeases implements AutoCloseable {
   private void notifyWitness(GuestHolder holder, Wanted wanted, String disk) throws LeaseFailure {
     Guest guest = holder.guest();
     try {
-      files.run("the record of " + guest, () -> startListener.onAcquired(guest, disk));
+      callListener(guest, () -> startListener.onAcquired(guest, disk));
     } catch (LeaseFailure e) {
       holder.release(wanted.key());
       throw e;

@@ -364,6 +364,11 @@ public final class LockspaceManager implements Lockspaces {
   }
 
   @Override
+  public Duration latency(Name lockspace) {
+    return table.joined(lockspace).map(MemberLockspace::latency).orElse(Duration.ZERO);
+  }
+
+  @Override
   public List<RenewalRecord> renewalHistory(Name lockspace) throws LeaseException {
     return known(lockspace)
         .membership()

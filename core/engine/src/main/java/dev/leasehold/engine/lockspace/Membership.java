@@ -123,6 +123,12 @@ final class Membership implements MemberLockspace {
   }
 
   @Override
+  public Duration latency() {
+    long recent = Timing.maxPause(timing().ioTimeout()).toSeconds();
+    return history.longestTransferSince(services.clock().monotonicSeconds() - recent);
+  }
+
+  @Override
   public boolean usable() {
     return lease.check().isEmpty();
   }

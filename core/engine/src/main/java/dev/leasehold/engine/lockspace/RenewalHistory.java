@@ -5,8 +5,10 @@ import dev.leasehold.engine.RenewalRecord;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** A ring buffer of the last renewals of a lockspace (docs/spec/algorithms.md 4.7). Thread-safe. */
 final class RenewalHistory {
@@ -39,6 +41,15 @@ final class RenewalHistory {
             last.writeTime(),
             last.nextTimeouts() + (timedOut ? 1 : 0),
             last.nextErrors() + (timedOut ? 0 : 1)));
+  }
+
+  /** The longest read or write of the renewals since a time, in CLOCK_MONOTONIC seconds. */
+  synchronized Duration longestTransferSince(long timestamp) {
+    return records.reversed().stream()
+        .takeWhile(record -> record.timestamp() >= timestamp)
+        .flatMap(record -> Stream.of(record.readTime(), record.writeTime()))
+        .max(Comparator.naturalOrder())
+        .orElse(Duration.ZERO);
   }
 
   /** The recorded renewals, oldest first. */

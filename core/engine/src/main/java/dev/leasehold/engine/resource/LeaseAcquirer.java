@@ -41,6 +41,9 @@ record LeaseAcquirer(
 
   private static final Duration MAX_CREATION = Duration.ofSeconds(5);
 
+  /** For how many transfers a lease may be unusable while another host creates or removes it. */
+  private static final int TRANSFERS_OF_A_CHANGE = 4;
+
   /**
    * An acquisition without a time limit of its own is refused if the owner's outage terms would
    * make it wait this much longer than usual.
@@ -89,14 +92,18 @@ record LeaseAcquirer(
   private void acquireUntilSettled() throws LeaseException {
     // Another host may need this long to create or remove a lease file.
     long window = Math.min(resource.member().timing().io().toNanos(), MAX_CREATION.toNanos());
-    long end = context.clock().bootNanos() + window;
+    long end = Long.MAX_VALUE;
     Duration pause = FIRST_PAUSE;
     while (true) {
       try {
         acquireOnce();
         return;
       } catch (FileChangingException again) {
-        if (context.clock().bootNanos() >= end || !waits.sleep(pause)) {
+        // The window begins at the first change, because the attempt itself may have been slow.
+        long now = context.clock().bootNanos();
+        end = Math.min(end, now + window);
+        long slowness = resource.member().latency().toNanos() * TRANSFERS_OF_A_CHANGE;
+        if (now >= end + slowness || !waits.sleep(pause)) {
           throw again.reason();
         }
         pause = pause.multipliedBy(2);

@@ -23,7 +23,8 @@ import java.util.TreeMap;
  * is refused until an administrator removes the marker, and never a lease file that has no marker.
  * Thread-safe.
  *
- * @param timeout the limit for the creation of the lease file, by this client or by another one
+ * @param timeout the limit for each request to the storage, and for the sum of the pauses in which
+ *     another client may create the file
  * @param pause waits for another client that is creating the file
  */
 public record LeaseCreation(Storage storage, Duration timeout, Pause pause) {

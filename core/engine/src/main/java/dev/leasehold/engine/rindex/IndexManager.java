@@ -116,7 +116,8 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
           // its own.
           throw new LeaseException(e.code(), e.detail(), e);
         }
-        if (ports.clock().bootNanos() >= end || !wait.sleep(pause(max))) {
+        long queueing = Timing.maxQueueing(member.latency()).toNanos();
+        if (ports.clock().bootNanos() >= end + queueing || !wait.sleep(pause(max))) {
           // Do not keep the guard's error code, which would say that the disk is in use.
           throw ErrorCode.AIO_TIMEOUT.fault(
               ("no lease can be created on %s, because the creation or removal of another lease has"

@@ -2,6 +2,7 @@
 package dev.leasehold.linux.io;
 
 import dev.leasehold.linux.Alarms;
+import dev.leasehold.linux.IoProgress;
 import java.time.Duration;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -39,7 +40,11 @@ record Deadline(long nanos) {
    * @return whether the condition held in time
    */
   boolean park(Object blocker, BooleanSupplier holds) {
-    return Alarms.park(blocker, this::left, holds);
+    boolean isInTime = Alarms.park(blocker, this::left, holds);
+    if (isInTime) {
+      IoProgress.noteAnswer();
+    }
+    return isInTime;
   }
 
   /** Acquires a permit; returns false if the deadline passed first. */

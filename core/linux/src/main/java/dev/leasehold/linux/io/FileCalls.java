@@ -2,6 +2,7 @@
 package dev.leasehold.linux.io;
 
 import dev.leasehold.linux.FileCredentials;
+import dev.leasehold.linux.IoProgress;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
@@ -27,19 +28,19 @@ class FileCalls {
   private static final int SCSI_SECONDS = 8;
 
   int open(String path, int flags, int mode) {
-    return FileCredentials.reach(() -> FileSystemCalls.open(path, flags, mode), -Errno.EPERM);
+    return answered(FileCredentials.reach(() -> FileSystemCalls.open(path, flags, mode), -Errno.EPERM));
   }
 
   int close(int fd) {
-    return FileSystemCalls.close(fd);
+    return answered(FileSystemCalls.close(fd));
   }
 
   long pread(int fd, MemorySegment into, long offset) {
-    return FileSystemCalls.pread(fd, into, offset);
+    return answered(FileSystemCalls.pread(fd, into, offset));
   }
 
   long pwrite(int fd, MemorySegment from, long offset) {
-    return FileSystemCalls.pwrite(fd, from, offset);
+    return answered(FileSystemCalls.pwrite(fd, from, offset));
   }
 
   /**
@@ -71,13 +72,13 @@ class FileCalls {
 
   /** The status of an open file. */
   StatResult status(int fd, Freshness freshness) {
-    return Statx.ofDescriptor(fd, freshness);
+    return answered(Statx.ofDescriptor(fd, freshness));
   }
 
   /** The status of the file at a path. */
   StatResult statusOf(String path, Freshness freshness) {
-    return FileCredentials.reach(
-        () -> Statx.ofPath(path, freshness), new StatResult.Failed(Errno.EPERM));
+    return answered(FileCredentials.reach(
+        () -> Statx.ofPath(path, freshness), new StatResult.Failed(Errno.EPERM)));
   }
 
   /** Logical sector size of an open block device. */
@@ -87,40 +88,45 @@ class FileCalls {
 
   /** The type of the file system that an open file is on, such as 0x6969 for NFS. */
   long fileSystemType(int fd) {
-    return FileSystemCalls.fileSystemType(fd);
+    return answered(FileSystemCalls.fileSystemType(fd));
   }
 
   int fallocate(int fd, long size) {
-    return FileCredentials.reach(() -> FileSystemCalls.fallocate(fd, size), -Errno.EPERM);
+    return answered(FileCredentials.reach(() -> FileSystemCalls.fallocate(fd, size), -Errno.EPERM));
   }
 
   int setMode(int fd, int mode) {
-    return FileCredentials.reach(() -> FileSystemCalls.fchmod(fd, mode), -Errno.EPERM);
+    return answered(FileCredentials.reach(() -> FileSystemCalls.fchmod(fd, mode), -Errno.EPERM));
   }
 
   /** Sets the owner and group of an open file; -1 leaves an id as it is. */
   int setOwner(int fd, int uid, int gid) {
-    return FileCredentials.reach(() -> FileSystemCalls.fchown(fd, uid, gid), -Errno.EPERM);
+    return answered(FileCredentials.reach(() -> FileSystemCalls.fchown(fd, uid, gid), -Errno.EPERM));
   }
 
   int sync(int fd) {
-    return FileSystemCalls.fsync(fd);
+    return answered(FileSystemCalls.fsync(fd));
   }
 
   int link(String existing, String name) {
-    return FileCredentials.reach(() -> FileSystemCalls.link(existing, name), -Errno.EPERM);
+    return answered(FileCredentials.reach(() -> FileSystemCalls.link(existing, name), -Errno.EPERM));
   }
 
   int unlink(String path) {
-    return FileCredentials.reach(() -> FileSystemCalls.unlink(path), -Errno.EPERM);
+    return answered(FileCredentials.reach(() -> FileSystemCalls.unlink(path), -Errno.EPERM));
   }
 
   int renameNoReplace(String from, String to) {
-    return FileCredentials.reach(() -> FileSystemCalls.renameNoReplace(from, to), -Errno.EPERM);
+    return answered(FileCredentials.reach(() -> FileSystemCalls.renameNoReplace(from, to), -Errno.EPERM));
   }
 
   /** Next entries of an open directory as {@code struct linux_dirent64}; 0 at the end. */
   long entries(int fd, MemorySegment buffer) {
-    return FileCredentials.reach(() -> FileSystemCalls.getdents(fd, buffer), (long) -Errno.EPERM);
+    return answered(FileCredentials.reach(() -> FileSystemCalls.getdents(fd, buffer), (long) -Errno.EPERM));
+  }
+
+  private static <T> T answered(T result) {
+    IoProgress.noteAnswer();
+    return result;
   }
 }

@@ -2,6 +2,7 @@
 package dev.leasehold.linux.io;
 
 import dev.leasehold.linux.FileCredentials;
+import dev.leasehold.linux.IoProgress;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.StorageException;
@@ -67,8 +68,24 @@ record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
    */
   <T> T run(String path, Body<T> body, Consumer<T> discard, Late<T> late, Duration timeout)
       throws StorageException {
-    requireUsable(path);
     Deadline deadline = Deadline.in(timeout);
+    return start(path, body, discard, deadline).await(deadline, late);
+  }
+
+  /** As {@link #run}, but the timeout applies to each system call that the body makes. */
+  <T> T runSeries(String path, Body<T> body, Consumer<T> discard, Late<T> late, Duration timeout)
+      throws StorageException {
+    Task<T> task = start(path, body, discard, Deadline.in(timeout));
+    Duration left = timeout;
+    while (left.isPositive() && !Deadline.in(left).park(task, () -> task.done)) {
+      left = timeout.minus(task.progress.unanswered());
+    }
+    return task.await(Deadline.in(Duration.ZERO), late);
+  }
+
+  private <T> Task<T> start(String path, Body<T> body, Consumer<T> discard, Deadline deadline)
+      throws StorageException {
+    requireUsable(path);
     Semaphore slot = slots.computeIfAbsent(path, _ -> new Semaphore(PER_PATH));
     if (!deadline.acquire(slot)) {
       throw FileErrors.of(
@@ -81,7 +98,7 @@ record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
       leave(path, slot);
       throw FileErrors.of(Errno.EAGAIN, path, "not tried: the system gives no further thread");
     }
-    return task.await(deadline, late);
+    return task;
   }
 
   /**
@@ -124,6 +141,7 @@ record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
     private final Runnable ended;
     private final Optional<FileCredentials> credentials = FileCredentials.current();
     private final Thread caller = Thread.currentThread();
+    private final IoProgress progress = new IoProgress();
 
     /**
      * Completed by the caller at its deadline or by the operation at its end, whichever comes
@@ -146,7 +164,7 @@ record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
 
     @Override
     public void run() {
-      FileCredentials.with(credentials, this::decide);
+      FileCredentials.with(credentials, () -> progress.track(this::decide));
     }
 
     private void decide() {

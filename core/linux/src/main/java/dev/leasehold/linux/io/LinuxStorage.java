@@ -98,7 +98,7 @@ public final class LinuxStorage implements Storage {
   @Override
   public Publication publish(String path, NewFile file, Duration timeout) {
     try {
-      return tasks.run(
+      return tasks.runSeries(
           path,
           abandoned -> new Publisher(io, opener, sharing, path, file, abandoned).publish(),
           LinuxStorage::closeCreated,
@@ -175,7 +175,12 @@ public final class LinuxStorage implements Storage {
 
   @Override
   public List<String> list(String directory, Duration timeout) throws StorageException {
-    return tasks.get(directory, LISTING, _ -> entries(directory), timeout);
+    return tasks.runSeries(
+        directory,
+        _ -> entries(directory),
+        _ -> {},
+        FileTasks.Late.fault(directory, LISTING),
+        timeout);
   }
 
   private List<String> entries(String directory) throws StorageException {

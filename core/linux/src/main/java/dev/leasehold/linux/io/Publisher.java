@@ -14,7 +14,7 @@ import dev.leasehold.storage.TemporaryName;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Map;
+import java.util.SortedMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BooleanSupplier;
 
@@ -107,9 +107,9 @@ record Publisher(
   /** Gives the new file its space, its content and its owner. */
   private void fill(int fd) throws StorageException {
     requireUnit(opener.ioUnit(path, fd));
-    allocate(fd);
-    for (Map.Entry<Long, byte[]> piece : file.pieces().entrySet()) {
-      write(fd, piece.getKey(), MemorySegment.ofArray(piece.getValue()));
+    boolean isAllocated = allocate(fd);
+    for (long start = 0; start < file.size(); start += CHUNK) {
+      writeChunk(fd, start, Math.min(start + CHUNK, file.size()), isAllocated);
     }
     if (file.uid().isPresent() || file.gid().isPresent()) {
       check(io.calls().setOwner(fd, file.uid().orElse(-1), file.gid().orElse(-1)));
@@ -134,22 +134,42 @@ record Publisher(
     }
   }
 
-  private void allocate(int fd) throws StorageException {
+  /** Returns false if the file system allocates space only when that space is written. */
+  private boolean allocate(int fd) throws StorageException {
     int result = io.calls().fallocate(fd, file.size());
     if (result == -Errno.EOPNOTSUPP || result == -Errno.ENOSYS) {
-      MemorySegment zeros = MemorySegment.ofArray(new byte[CHUNK]);
-      for (long at = 0; at < file.size(); at += CHUNK) {
-        write(fd, at, zeros.asSlice(0, Math.min(CHUNK, file.size() - at)));
-      }
-    } else {
-      checkSpace(result);
+      return false;
     }
+    checkSpace(result);
+    return true;
+  }
+
+  /**
+   * Writes a range of the file with one transfer, because each transfer may take seconds. In an
+   * allocated file, the zeros behind the range's last piece are left out.
+   */
+  private void writeChunk(int fd, long start, long limit, boolean isAllocated)
+      throws StorageException {
+    SortedMap<Long, byte[]> pieces = file.pieces().headMap(limit);
+    long used = pieces.isEmpty() ? 0 : pieces.lastKey() + pieces.lastEntry().getValue().length;
+    long end = isAllocated ? Math.clamp(used, start, limit) : limit;
+    byte[] chunk = new byte[(int) (end - start)];
+    pieces.forEach(
+        (offset, piece) -> {
+          long from = Math.max(offset, start);
+          long length = Math.min(offset + piece.length, end) - from;
+          if (length > 0) {
+            System.arraycopy(
+                piece, (int) (from - offset), chunk, (int) (from - start), (int) length);
+          }
+        });
+    write(fd, start, MemorySegment.ofArray(chunk));
   }
 
   private void write(int fd, long offset, MemorySegment piece) throws StorageException {
     long done = 0;
     while (done < piece.byteSize()) {
-      int length = (int) Math.min(CHUNK, piece.byteSize() - done);
+      int length = (int) (piece.byteSize() - done);
       try (PooledBlock block = io.pool().lend(length)) {
         block.bytes().copyFrom(piece.asSlice(done, length));
         int written = (int) io.calls().pwrite(fd, block.bytes(), offset + done);

@@ -7,6 +7,7 @@ import static dev.leasehold.linux.io.Samples.SHORT;
 import static dev.leasehold.linux.io.Samples.filled;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.io.FaultyCalls.Hang;
 import dev.leasehold.linux.io.FaultyCalls.Op;
@@ -282,8 +283,45 @@ class PublishTest {
   void writesZerosWhereSpaceCannotBeAllocatedOtherwise() throws Exception {
     calls.failOnce(Op.FALLOCATE, Errno.EOPNOTSUPP);
     assertCreated(publish());
-    long written = calls.made(Op.PWRITE).stream().mapToLong(FaultyCalls.Call::bytes).sum();
-    assertThat(written).isGreaterThanOrEqualTo(MIB + 1536);
+    assertThat(writesToTheDraft()).containsExactly((long) MIB);
+  }
+
+  private List<Long> writesToTheDraft() {
+    return calls.made(Op.PWRITE).stream()
+        .filter(call -> !call.path().equals(path.toString()))
+        .map(FaultyCalls.Call::bytes)
+        .toList();
+  }
+
+  @Test
+  void writesAllPiecesWithOneTransfer() throws Exception {
+    assertCreated(publish());
+    assertThat(writesToTheDraft()).containsExactly(8192L + 512);
+  }
+
+  @Test
+  void aPieceMayLieAcrossTwoTransfers() throws Exception {
+    byte[] piece = filled(1024, 1);
+    piece[512] = 2;
+    TreeMap<Long, byte[]> pieces = new TreeMap<>(Map.of(2L * MIB - 512, piece));
+    NewFile file = new NewFile(4L * MIB, pieces, 0600, OptionalInt.empty(), OptionalInt.empty());
+    ((Publication.Created) storage.publish(path.toString(), file, LONG)).store().close();
+    byte[] expected = new byte[4 * MIB];
+    System.arraycopy(piece, 0, expected, 2 * MIB - 512, piece.length);
+    assertThat(Files.readAllBytes(path)).isEqualTo(expected);
+  }
+
+  @Test
+  void slowCallsMayTogetherTakeLongerThanTheTimeout() throws Exception {
+    for (Op op : List.of(Op.OPEN, Op.FALLOCATE, Op.PWRITE, Op.SET_MODE, Op.SYNC, Op.LINK)) {
+      calls.always(
+          op,
+          real -> {
+            Threads.sleep(600);
+            return real.getAsLong();
+          });
+    }
+    assertCreated(storage.publish(path.toString(), FILE, Duration.ofSeconds(5)));
   }
 
   @Test
