@@ -501,6 +501,20 @@ class FirstLeaseTest {
   }
 
   @Test
+  void aFileThatWasRemovedDuringASlowAcquisitionIsMadeAnew() throws Exception {
+    World.run(
+        world -> {
+          world.format("a");
+          FakeHost host = world.host(1);
+          world.storage.latency(World.TIMING.io().dividedBy(2));
+          world.storage.before(
+              op -> op.writes(World.path("a"), 0), () -> world.storage.remove(World.path("a")));
+          host.granted(host.holder(10), created("a"));
+          world.assertOwner("a", host);
+        });
+  }
+
+  @Test
   void aNameThatCannotBeCheckedIsAnErrorAndTheLeaseIsGivenBack() throws Exception {
     for (Fault fault : List.of(Fault.EIO, Fault.HANG)) {
       World.run(
