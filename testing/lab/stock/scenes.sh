@@ -10,6 +10,7 @@ gate=(
   setup+storage-cable@squash
   other-storage@nfs3
   nas-cable+nas-reboot+late-write+switch-off
+  slow-drain+slow-failover
   restarts
   upgrade
   frozen-daemon+rollback
@@ -24,6 +25,7 @@ declare -A own_site=([upgrade]=plain [other-storage]=plain [hardware-watchdog]=p
 # The alarms that each fault must send, as HOST:KIND[|OTHER-KIND]. All other scenes are healthy, and must send no warning (alarms.sh).
 declare -A alarms=(
   [power-cut]=kvm1:host_silent
+  [slow-failover]=kvm2:host_silent
   [storage-cable]='kvm1:host_silent kvm2:lease_lost'
   [short-cable]=kvm2:lease_lost
   [switch-off]='kvm1:lease_lost kvm2:lease_lost'
@@ -123,6 +125,71 @@ scene_power_cut() { # kvm2 loses its power, and boots after the failover.
   await_protection
   poll=5 within 120 'the removal of db2 from kvm2' on kvm2 test ! -e /etc/libvirt/qemu/db2.xml
   undisturbed kvm1 web1 vault
+}
+
+nfs_counters() { # HOST: prints OPERATION COUNT MILLISECONDS for each kind of operation on the share
+  on "$1" cat /proc/self/mountstats | awk '$1 == "device" { mount = $5 } mount == "/mnt/share" && $1 ~ /^[A-Z_]+:$/ && NF >= 9 { print $1, $2, $8 }' | tr -d :
+}
+
+nfs_counters_since() { # HOST FILE: prints how far the counters have risen above those in the file
+  nfs_counters "$1" | awk 'NR == FNR { count[$1] = $2; time[$1] = $3; next } $2 > count[$1] { print $1, $2 - count[$1], $3 - time[$1] }' "$2" -
+}
+
+note_idle_operations() { # HOST SECONDS: waits for so long. The operations include those of the host's guests.
+  nfs_counters "$1" >idle.counters
+  sleep "$2"
+  nfs_counters_since "$1" idle.counters | awk -v seconds="$2" '{ printf "%s %.2f/s\n", $1, $2 / seconds }' | tee idle.rates
+  note "the idle $1 made $(awk '{ all += $2 } END { printf "%.1f", all }' idle.rates) NFS operations a second"
+}
+
+# Each write to the share takes up to 3 s from now on. The NAS has only one file system, so its list of NFS clients moves to memory.
+slow_nas_down() {
+  say 'the NAS is slow'
+  on nas 'install /dev/stdin /usr/local/bin/delay-writes' <"$here/stock/delay-writes"
+  on nas 'systemctl stop nfsdcld && cp -a /var/lib/nfs/nfsdcld /run && mount --bind /run/nfsdcld /var/lib/nfs/nfsdcld &&
+    systemctl start nfsdcld && systemd-run --collect --unit delay-writes delay-writes /srv/share 3'
+  nfs_counters kvm2 >slow.counters
+}
+
+# Fails unless the NFS client of kvm2 has measured that its writes were slow.
+speed_nas_up() {
+  local mean
+  mean=$(nfs_counters_since kvm2 slow.counters | awk '$1 == "WRITE" { mean = $3 / $2 } END { print int(mean) }')
+  note "a write took $mean ms on average"
+  [ "$mean" -ge 1000 ] || fail 'the storage was not slow, so this scene proves nothing'
+  on nas 'systemctl --quiet is-active delay-writes && systemctl stop delay-writes nfsdcld && umount /var/lib/nfs/nfsdcld &&
+    cp -a /run/nfsdcld /var/lib/nfs && systemctl start nfsdcld'
+  say 'the NAS is fast again'
+}
+
+scene_slow_drain() { # kvm1 is drained while each write to the NAS takes up to 3 s.
+  local from
+  await_offers
+  slow_nas_down
+  from=$SECONDS
+  on kvm1 leasehold drain
+  note "the drain took $((SECONDS - from)) s"
+  note "web1 was paused for $(on kvm2 virsh domjobinfo --completed web1 | awk '/^Total downtime/ { print $3 }') ms"
+  [ -z "$(defined kvm1)" ] || fail "kvm1 still defines $(defined kvm1)"
+  judge
+  speed_nas_up
+  on kvm1 leasehold drain --end --bring-back
+  undisturbed kvm1 kvm2 "${guests[@]}"
+}
+
+scene_slow_failover() { # kvm1 loses its power, and its guests fail over while each write to the NAS takes up to 3 s.
+  local from
+  await_offers
+  note_idle_operations kvm2 60 # The manual allows a minute for the TPM state of vault to be recorded.
+  slow_nas_down
+  cut_power kvm1
+  from=$SECONDS
+  within 900 'the first restart' has_any_booted
+  await_restart web1 $from
+  await_restart vault $from
+  all_write
+  speed_nas_up
+  undisturbed kvm2 db2
 }
 
 scene_storage_cable() { # kvm2 loses its storage cable, and gets it back after the failover and a boot without the share.
