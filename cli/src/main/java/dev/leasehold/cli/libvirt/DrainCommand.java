@@ -60,6 +60,9 @@ public final class DrainCommand extends Subcommand {
       description = "Move all guests to this host. A cluster without HA needs this.")
   Optional<String> target = Optional.empty();
 
+  @Option(names = "--yes", description = "Do not ask if slow storage would pause the guests.")
+  boolean yes;
+
   @Option(names = "--end", description = "End the drain, so that this host takes guests again.")
   boolean ends;
 
@@ -93,7 +96,23 @@ public final class DrainCommand extends Subcommand {
       throw new UsageException("--to names this host; name another one");
     }
     Drain drain = host.prepare(_ -> true, target, cold);
+    if (host.announceLongPause()
+        && !dryRun
+        && mayAsk()
+        && !agrees(terminal, "Drain this host now?")) {
+      host.printLine("Nothing was changed.");
+      return ExitCode.NO.number();
+    }
     return dryRun ? dryRun(host, drain) : host.exclusively(_ -> drain(host, drain, terminal));
+  }
+
+  /** Whether a person would see a question. A job or a unit of systemd must not wait for one. */
+  private boolean mayAsk() {
+    return !yes && Terminal.isTerminal(0) && Terminal.isTerminal(1) && Terminal.isTerminal(2);
+  }
+
+  private static boolean agrees(Terminal terminal, String question) {
+    return terminal.ask(question + " [y/N] ").orElse("").strip().matches("(?i)y|yes");
   }
 
   private static int dryRun(DrainSite host, Drain drain) throws IOException {
@@ -166,10 +185,7 @@ public final class DrainCommand extends Subcommand {
         "The drain has moved away: "
             + String.join(", ", away.stream().map(DrainedGuests.Moved::name).toList())
             + ".");
-    if (terminal
-        .ask("Bring these guests back now? [y/N] ")
-        .filter(it -> it.strip().matches("(?i)y|yes"))
-        .isPresent()) {
+    if (agrees(terminal, "Bring these guests back now?")) {
       return true;
     }
     host.printLine("To bring these guests back: leasehold drain --end --bring-back");

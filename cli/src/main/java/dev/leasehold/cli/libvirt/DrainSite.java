@@ -23,6 +23,7 @@ import dev.leasehold.ha.maintenance.Drain.HostedGuest;
 import dev.leasehold.ha.maintenance.DrainedGuests;
 import dev.leasehold.ha.maintenance.GuestMover;
 import dev.leasehold.ha.maintenance.Mobility;
+import dev.leasehold.ha.maintenance.StoragePace;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
@@ -33,7 +34,11 @@ import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.Signals;
 import dev.leasehold.report.hostdaemon.DaemonInquiry;
+import dev.leasehold.report.hostdaemon.DaemonReader;
 import dev.leasehold.report.hostdaemon.DaemonReport;
+import dev.leasehold.report.hostdaemon.DaemonSocket;
+import dev.leasehold.report.hostdaemon.DaemonSpace;
+import dev.leasehold.sanlock.client.SanlockException;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -64,6 +69,7 @@ final class DrainSite implements Drain.DrainPort {
   /** The number of the signal that has interrupted the drain; 0 if there was none. */
   private final AtomicInteger signal = new AtomicInteger();
 
+  private StoragePace lastPace = StoragePace.FAST;
   private Predicate<HostedGuest> isChosen = _ -> true;
   private BiConsumer<HostedGuest, String> moved = (_, _) -> {};
 
@@ -154,6 +160,13 @@ final class DrainSite implements Drain.DrainPort {
     return staying;
   }
 
+  /** Prints for how long slow storage will pause the chosen guests; false if the pause is short. */
+  boolean announceLongPause() {
+    Optional<String> warning = guests().isEmpty() ? Optional.empty() : pace().pauseWarning();
+    warning.ifPresent(this::printLine);
+    return warning.isPresent();
+  }
+
   int exitCode(List<String> staying) {
     return isInterrupted()
         ? ExitCode.SIGNALLED + signal.get()
@@ -207,6 +220,7 @@ final class DrainSite implements Drain.DrainPort {
             HostPorts.clock(),
             HostPorts.pause(),
             Virsh::at,
+            this::pace,
             StateDirectory.path(),
             terminal::progress,
             terminal::printError);
@@ -273,6 +287,24 @@ final class DrainSite implements Drain.DrainPort {
   }
 
   @Override
+  public StoragePace pace() {
+    DaemonReader daemon = new DaemonReader(DaemonSocket.of(System.getenv()), DaemonReader.LIMIT);
+    try {
+      Optional<DaemonSpace> space = daemon.space(new LeaseDirectory(config.diskLeaseDir(), false));
+      if (space.isPresent()) {
+        lastPace =
+            StoragePace.of(
+                daemon.renewals(space.get()),
+                Duration.ofSeconds(space.get().ioTimeout()),
+                space.get().isRenewalOverdue());
+      }
+    } catch (IOException | SanlockException e) {
+      // While the daemon is busy or restarts, its last answer counts.
+    }
+    return lastPace;
+  }
+
+  @Override
   public Optional<String> migrate(HostedGuest guest, String host, BooleanSupplier isCancelled)
       throws IOException {
     return noted(guest, host, moverOf(guest).migrate(host, isCancelled));
@@ -299,7 +331,7 @@ final class DrainSite implements Drain.DrainPort {
   @Override
   public void pause(String waitingFor) {
     terminal.progress("waiting for " + waitingFor);
-    HostPorts.pause().sleep(Duration.ofMillis(500));
+    HostPorts.pause().sleep(Drain.PAUSE);
   }
 
   @Override

@@ -54,6 +54,7 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
           "HA is not set up, so Leasehold cannot choose a host\nName the HOST.");
     }
     Drain drain = host.prepare(isMeant, target, mayMoveCold);
+    boolean _ = host.announceLongPause();
     return isDryRun
         ? host.exitCode(drain.dryRun())
         : host.exclusively(_ -> host.exitCode(host.execute(drain, (_, _) -> {})));

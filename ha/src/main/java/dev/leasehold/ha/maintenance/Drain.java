@@ -9,6 +9,7 @@ import dev.leasehold.ha.maintenance.DrainPlan.Step;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.record.GuestRecord;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -35,9 +36,12 @@ public final class Drain {
 
   /**
    * The most calls of {@link DrainPort#pause} for which a guest waits until the other hosts have
-   * checked it.
+   * checked it, on fast storage.
    */
   private static final int MAX_PAUSES = 30;
+
+  /** The duration of {@link DrainPort#pause}. */
+  public static final Duration PAUSE = Duration.ofMillis(500);
 
   /**
    * A guest that has a process on this host.
@@ -68,6 +72,9 @@ public final class Drain {
     /** Reads what is known of all guests and hosts; empty in a cluster without HA. */
     Optional<FailoverFacts> facts() throws IOException;
 
+    /** Finds out how slow the storage is now. */
+    StoragePace pace();
+
     /**
      * Migrates a running guest.
      *
@@ -91,7 +98,7 @@ public final class Drain {
     /** Whether the user wants the drain to stop. */
     boolean isInterrupted();
 
-    /** Pauses for about half a second, and shows what is waited for. */
+    /** Pauses for {@link Drain#PAUSE}, and shows what is waited for. */
     void pause(String waitingFor);
 
     /** Tells the user what has become of a guest. */
@@ -208,6 +215,7 @@ public final class Drain {
       if (port.isInterrupted()) {
         return "stays: " + INTERRUPTED;
       }
+      boolean wasPaused = isPaused(guest);
       switch (step) {
         case Stay stay -> {
           return "stays: " + stay.message();
@@ -232,7 +240,15 @@ public final class Drain {
       if (port.guests().stream().noneMatch(it -> it.uuid().equals(guest.uuid()))) {
         return "has ended here: " + causes.getLast() + "; see \"leasehold why GUEST\"";
       }
+      if (!wasPaused && isPaused(guest)) {
+        // After a further migration, the guest would stay paused as if a person had suspended it.
+        return "stays, and is paused: " + causes.getLast() + "; see \"leasehold why GUEST\"";
+      }
     }
+  }
+
+  private boolean isPaused(HostedGuest guest) {
+    return port.mobility(guest).filter(it -> it.has(Mobility.Limit.PAUSED)).isPresent();
   }
 
   private String warningAbout(String host) {
@@ -304,9 +320,14 @@ public final class Drain {
                 .map(mobility -> plan.next(guest, mobility, failure))
                 .orElse(new Stay(Optional.empty(), "it has just ended or was restarted", false)));
       }
+      // After a stall, the other hosts look unresponsive until this host has read their renewals.
+      StoragePace pace = port.pace();
       boolean isPending =
-          steps.stream().anyMatch(it -> it instanceof Stay stay && stay.isPending());
-      if (!isPending || pauses == MAX_PAUSES || port.isInterrupted()) {
+          steps.stream()
+              .anyMatch(it -> it instanceof Stay stay && (stay.isPending() || pace.hasStalled()));
+      if (!isPending
+          || pauses >= MAX_PAUSES + pace.allowance().dividedBy(PAUSE)
+          || port.isInterrupted()) {
         return steps;
       }
       port.pause("the other hosts to check the guests");

@@ -42,6 +42,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
  * Moves one running guest to another host. The guest is defined there if it is defined here, and
@@ -91,6 +92,7 @@ public final class GuestMover {
    * What a move needs of this host.
    *
    * @param libvirtAt connects to the libvirt at a URI
+   * @param pace finds out how slow the storage is now
    * @param state this host's state directory
    * @param progress shows what the move is doing or waiting for
    * @param warning shows a fault that does not end the move
@@ -99,6 +101,7 @@ public final class GuestMover {
       Clock clock,
       Pause pause,
       Function<String, Libvirt> libvirtAt,
+      Supplier<StoragePace> pace,
       Path state,
       Consumer<String> progress,
       Consumer<String> warning) {}
@@ -191,7 +194,7 @@ public final class GuestMover {
       boolean _ =
           await(
               host + " to activate the volumes of " + name,
-              ACTIVATION,
+              deadline(ACTIVATION),
               () -> isCancelled.getAsBoolean() || answerOf(host, request).isPresent());
       return isCancelled.getAsBoolean()
           ? Optional.of("it was called off")
@@ -213,7 +216,7 @@ public final class GuestMover {
 
   private void watch(Libvirt.Migration migration, String host, BooleanSupplier isCancelled)
       throws LibvirtException {
-    long latestBegin = ports.clock().bootNanos() + BEGIN.toNanos();
+    BooleanSupplier isLate = deadline(BEGIN);
     boolean hasBegun = false;
     do {
       ports
@@ -221,7 +224,7 @@ public final class GuestMover {
           .accept("migrating %s to %s: %d %%".formatted(name, host, migration.percent()));
       boolean migrates = process().filter(it -> it.status().migrates()).isPresent();
       hasBegun |= migrates || process().isEmpty();
-      if (!hasBegun && ports.clock().bootNanos() > latestBegin) {
+      if (!hasBegun && isLate.getAsBoolean()) {
         migration.cutOff();
         throw LibvirtException.unanswered(
             "libvirt has not begun the migration within %d s".formatted(BEGIN.toSeconds()));
@@ -362,7 +365,7 @@ public final class GuestMover {
    */
   private Optional<String> awaitStart(GuestRecord left, Duration limit) {
     try {
-      if (await("another host to start " + name, limit, () -> hasFailed(left) || hasLeft(left))
+      if (await("another host to start " + name, deadline(limit), () -> hasFailed(left) || hasLeft(left))
           && !hasFailed(left)) {
         return Optional.empty();
       }
@@ -411,7 +414,7 @@ public final class GuestMover {
       return next.get().run().end() == End.ON_PURPOSE || there.state(uuid) == DomainState.RUNNING;
     } catch (LibvirtException e) {
       return !await(
-          "the start of " + name, SETTLED, () -> record().filter(next.get()::isSameRun).isEmpty());
+          "the start of " + name, deadline(SETTLED), () -> record().filter(next.get()::isSameRun).isEmpty());
     }
   }
 
@@ -431,7 +434,9 @@ public final class GuestMover {
         return Optional.of(e.message());
       }
     }
-    if (!await("the shutdown of " + name, SHUTDOWN, () -> process().isEmpty())) {
+    long end = ports.clock().bootNanos() + SHUTDOWN.toNanos();
+    BooleanSupplier isLate = () -> ports.clock().bootNanos() > end;
+    if (!await("the shutdown of " + name, isLate, () -> process().isEmpty())) {
       return Optional.of(
           "it has not shut down within %d minutes; if it does so later, it stays off"
               .formatted(SHUTDOWN.toMinutes()));
@@ -444,16 +449,15 @@ public final class GuestMover {
    * The start is repeated while it is refused because this host is still releasing the leases.
    */
   private Optional<String> start(Libvirt libvirt, String xml) {
-    long begun = ports.clock().bootNanos();
-    long end = begun + RELEASE.toNanos();
-    BooleanSupplier isGivenUp = () -> ports.clock().bootNanos() > begun + START.toNanos();
+    BooleanSupplier isReleaseLate = deadline(RELEASE);
+    BooleanSupplier isGivenUp = deadline(START);
     while (true) {
       Optional<String> failure =
           isPersistent
               ? failureOf(() -> libvirt.start(uuid, true, isGivenUp))
               : failureOf(() -> libvirt.create(xml, isGivenUp));
       if (failure.filter(message -> message.contains(" is in use by ")).isEmpty()
-          || ports.clock().bootNanos() > end) {
+          || isReleaseLate.getAsBoolean()) {
         return failure;
       }
       ports.pause().sleep(POLL);
@@ -552,7 +556,7 @@ public final class GuestMover {
       // definition here must stay until the guest's record names the new host.
       if (!await(
           "the new record of " + name,
-          RECORDED,
+          deadline(RECORDED),
           () ->
               record()
                   .filter(GuestRecord::isListed)
@@ -584,15 +588,34 @@ public final class GuestMover {
     boolean holds() throws IOException;
   }
 
-  private boolean await(String what, Duration limit, Condition condition) throws IOException {
+  /**
+   * Begins a wait for work that needs the storage. The result tells whether the limit has passed,
+   * and also the allowance for slow storage.
+   */
+  private BooleanSupplier deadline(Duration limit) {
     long end = ports.clock().bootNanos() + limit.toNanos();
-    while (!condition.holds()) {
-      if (ports.clock().bootNanos() > end) {
-        return false;
+    return () -> {
+      long overdue = ports.clock().bootNanos() - end;
+      return overdue > 0 && overdue > ports.pace().get().allowance().toNanos();
+    };
+  }
+
+  /** Returns whether a condition has come true in time. A read that fails is repeated until then. */
+  private boolean await(String what, BooleanSupplier isLate, Condition condition)
+      throws IOException {
+    while (true) {
+      try {
+        boolean holds = condition.holds();
+        if (holds || isLate.getAsBoolean()) {
+          return holds;
+        }
+      } catch (IOException e) {
+        if (isLate.getAsBoolean()) {
+          throw e;
+        }
       }
       ports.progress().accept("waiting for " + what);
       ports.pause().sleep(POLL);
     }
-    return true;
   }
 }

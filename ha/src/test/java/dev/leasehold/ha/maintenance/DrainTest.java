@@ -16,6 +16,7 @@ import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.ha.record.Verdicts.StartVerdict;
 import dev.leasehold.lease.Member;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -54,6 +55,8 @@ class DrainTest implements Drain.DrainPort {
   private final List<String> told = new ArrayList<>();
   private final List<String> done = new ArrayList<>();
   private Runnable meanwhile = () -> {};
+  private StoragePace pace = StoragePace.FAST;
+  private boolean seemAlive = true;
   private boolean hasHa = true;
   private boolean hasChecked = true;
   private boolean isInterrupted;
@@ -279,6 +282,35 @@ class DrainTest implements Drain.DrainPort {
   }
 
   @Test
+  void onSlowStorageTheOtherHostsHaveMoreTimeForTheirCheck() throws IOException {
+    runs("new", 1);
+    hasChecked = false;
+    meanwhile = () -> hasChecked = done.size() > 200;
+    assertThat(drain(false).run()).containsExactly("new");
+    pace = new StoragePace(Duration.ofSeconds(6), Duration.ofSeconds(6), false);
+    assertThat(drain(false).run()).isEmpty();
+  }
+
+  @Test
+  void afterAStallTheRenewalsOfTheOtherHostsAreAwaited() throws IOException {
+    runs("a", 1);
+    seemAlive = false;
+    meanwhile = () -> seemAlive = true;
+    assertThat(drain(false).run()).containsExactly("a");
+    pace = new StoragePace(Duration.ZERO, Duration.ofSeconds(10), true);
+    assertThat(drain(false).run()).isEmpty();
+  }
+
+  @Test
+  void aGuestThatAFailedMigrationHasLeftPausedIsNotMovedOn() throws IOException {
+    runs("a", 1);
+    refused.add("a>kvm2");
+    meanwhile = () -> has("a", Limit.PAUSED);
+    assertThat(drain(true).run()).containsExactly("a");
+    assertThat(told.getFirst()).startsWith("a stays, and is paused: the migration to kvm2 failed");
+  }
+
+  @Test
   void anInterruptionAbortsTheMigrationAndShutsNothingDown() throws IOException {
     runs("a", 1);
     runs("b", 1);
@@ -342,7 +374,7 @@ class DrainTest implements Drain.DrainPort {
     List<Offer> offers =
         List.of(offer(1, 500, checked), offer(2, 100, checked), offer(3, 70, checked));
     return Optional.of(
-            new FailoverFacts(all, offers, policies, _ -> true, _ -> 0, SampleRecords.THEN))
+            new FailoverFacts(all, offers, policies, it -> seemAlive || it.hostId() == 1, _ -> 0, SampleRecords.THEN))
         .filter(_ -> hasHa);
   }
 
@@ -391,6 +423,11 @@ class DrainTest implements Drain.DrainPort {
       done.add(guest.name() + (record.isPresent() ? " by record>" : " by definition>") + host);
     }
     return objection;
+  }
+
+  @Override
+  public StoragePace pace() {
+    return pace;
   }
 
   @Override

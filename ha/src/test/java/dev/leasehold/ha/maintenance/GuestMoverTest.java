@@ -57,12 +57,19 @@ class GuestMoverTest implements Clock, Pause {
   @TempDir Path home;
   private GuestStore store;
   private Duration elapsed = Duration.ZERO;
+  private StoragePace pace = StoragePace.FAST;
   private Stage stage;
   private Stage afterFiveMinutes;
 
   @Test
   void aSlowStartThatHasTheLeasesIsWaitedFor() throws Exception {
     assertThat(move(WITH_LEASES, RUNNING)).isEmpty();
+  }
+
+  @Test
+  void onSlowStorageTheNewHostHasMoreTimeToGetTheLeases() throws Exception {
+    pace = new StoragePace(Duration.ofSeconds(6), Duration.ofSeconds(6), false);
+    assertThat(move(new Stage(BEGUN, false, DomainState.UNKNOWN), RUNNING)).isEmpty();
   }
 
   @Test
@@ -119,7 +126,7 @@ class GuestMoverTest implements Clock, Pause {
             "m1",
             ConfigFiles.of(ConfFile.empty("l"), ConfFile.empty("q")).config(),
             Optional.of(store),
-            new GuestMover.Ports(this, this, _ -> libvirt, home, _ -> {}, System.err::println))
+            new GuestMover.Ports(this, this, _ -> libvirt, () -> pace, home, _ -> {}, System.err::println))
         .handOver(ON_KVM1, "kvm2", Optional::empty);
   }
 

@@ -7,6 +7,7 @@ import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.sanlock.client.ClientTimeouts;
@@ -147,6 +148,11 @@ public final class DaemonReader {
   public Optional<Geometry> geometry(LeaseDirectory directory)
       throws IOException, SanlockException {
     return of(directory, withoutResources()).flatMap(StatusReplyParser::geometry);
+  }
+
+  /** Reads the last renewals of one of the daemon's lockspaces, the oldest first. */
+  public List<RenewalRecord> renewals(DaemonSpace space) throws IOException, SanlockException {
+    return client.renewals(Name.of(space.name())).stream().map(StatusReplyParser::renewal).toList();
   }
 
   /** Reads the status without the resources, of which there may be many. */

@@ -2,6 +2,7 @@
 package dev.leasehold.report.hostdaemon;
 
 import dev.leasehold.console.HolderNames;
+import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
@@ -117,6 +118,16 @@ public final class StatusReplyParser {
   /** Whether the storage gave no answer to the last renewal. */
   static boolean hangs(WireState space) {
     return ErrorCode.AIO_TIMEOUT.number() == number(space.properties(), "renewal_last_result", 0);
+  }
+
+  static RenewalRecord renewal(WireState renewal) {
+    Map<String, String> properties = renewal.properties();
+    return new RenewalRecord(
+        number(properties, "timestamp", 0),
+        Duration.ofMillis(number(properties, "read_ms", 0)),
+        Duration.ofMillis(number(properties, "write_ms", 0)),
+        (int) number(properties, "next_timeouts", 0),
+        (int) number(properties, "next_errors", 0));
   }
 
   static Optional<Geometry> geometry(WireState space) {
