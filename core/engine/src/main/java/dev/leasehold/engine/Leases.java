@@ -160,7 +160,7 @@ public interface Leases {
    * @throws LeaseException ENOENT if this holder does not have the lease; EALREADY if it is in that
    *     mode; EAGAIN if there are other sharers, here or on live hosts; or an error of the
    *     acquisition. The old mode is kept then, except that a lease whose conversion to shared went
-   *     wrong counts as shared and can only be released
+   *     wrong counts as shared until it is released or converted back
    */
   GrantedLease convert(HolderId holder, ResourceId resource, HoldMode mode, boolean ownerNowait)
       throws LeaseException;

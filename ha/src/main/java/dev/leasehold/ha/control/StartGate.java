@@ -84,9 +84,10 @@ public final class StartGate {
         || controller.inProgress() == Action.START_AFTER_OUTAGE;
   }
 
-  /** Notes that a process is the destination of a migration. Does not block. */
+  /** Notes that a process is the destination of a migration. Does not block on shared storage. */
   public void arrives(Guest guest) {
     controller.expectArrival(guest);
+    ports.definitions().forgetFirmwareChoice(guest.uuid());
   }
 
   /**

@@ -67,13 +67,17 @@ final class DiskHistory {
     this.process = process;
   }
 
-  /** The record in a lease; empty if there is none, or the lease cannot be read. */
-  Optional<LastWriter> read(Need lease) {
+  /**
+   * The record in a lease; empty if there is none.
+   *
+   * @throws LeaseFailure if the storage does not answer
+   */
+  Optional<LastWriter> read(Need lease) throws LeaseFailure {
     try {
       return manager.leases().lastWriter(lease.where());
     } catch (LeaseException e) {
-      return Optional
-          .empty(); // the lease was never taken, or its acquisition will report the fault
+      Refusals.requireAnswer(lease.described(), e);
+      return Optional.empty();
     }
   }
 
@@ -135,8 +139,10 @@ final class DiskHistory {
       throws LeaseFailure {
     Optional<String> user =
         last.filter(writer -> writer.since().isAfter(memory.written()))
-            .map(DiskHistory::describe)
-            .or(() -> otherHolderSince(memory.written(), lease));
+            .map(DiskHistory::describe);
+    if (user.isEmpty()) {
+      user = otherHolderSince(memory.written(), lease);
+    }
     if (user.isPresent()) {
       throw new LeaseFailure(
           LeaseFailure.Kind.BUSY,
@@ -158,7 +164,7 @@ final class DiskHistory {
    * Finds another holder that has had the lease since a time. Commands and guests of the sanlock
    * plugin leave only a holder's note, without a UUID.
    */
-  private Optional<String> otherHolderSince(Instant time, Need lease) {
+  private Optional<String> otherHolderSince(Instant time, Need lease) throws LeaseFailure {
     try {
       return manager.leases().notes(lease.where()).stream()
           .filter(note -> !note.shared() && note.guestUuid().isEmpty())
@@ -167,6 +173,7 @@ final class DiskHistory {
           .findFirst()
           .map(note -> note.describe(services.world().clock().wallTime(), ZoneId.systemDefault()));
     } catch (LeaseException e) {
+      Refusals.requireAnswer(lease.described(), e);
       return Optional.empty();
     }
   }
@@ -250,7 +257,7 @@ final class DiskHistory {
    * @param hasRun false for a process that has arrived paused and leaves paused. It must not become
    *     the last writer, because its host's file does not have the guest's UEFI variables
    */
-  void beforeOffer(GuestNeeds needs, GuestLeases leases, boolean hasRun) {
+  void beforeOffer(GuestNeeds needs, GuestLeases leases, boolean hasRun) throws LeaseFailure {
     if (hasRun) {
       boolean _ = update(needs, leases, true);
       return;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.leases;
 
+import java.util.function.Predicate;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.port.Processes;
@@ -105,6 +106,12 @@ final class GuestHolder {
    * same, which is then checked later.
    */
   private boolean mayBeRestored;
+
+  /**
+   * The disks whose leases are offered to the destination of a migration, or are about to be.
+   * libvirt's further calls to release them are answered without waiting for that.
+   */
+  private volatile Set<Wanted.Key> offered = Set.of();
 
   private volatile Optional<DomainStatus.Job> startedBy = Optional.empty();
   private volatile Optional<String> limitation = Optional.empty();
@@ -315,7 +322,7 @@ final class GuestHolder {
     leases.take(shared, waiting(Check.NONE));
     Map<Wanted, List<Need>> own = leases.plan(needs.exclusive(), waiting(Check.NONE));
     if (!own.isEmpty()) {
-      migration.take(waiting(), OTHER_END);
+      migration.take(own.values().stream().flatMap(List::stream).toList(), waiting(), OTHER_END);
     }
     List<Refusal> imagesAtSource = new ArrayList<>();
     for (Map.Entry<Wanted, List<Need>> plan : own.entrySet()) {
@@ -398,18 +405,19 @@ final class GuestHolder {
    * Answers libvirt's request for one disk or lease element: libvirt is about to let QEMU open it,
    * or to start the guest's CPUs.
    *
-   * @return whether the guest did not have the disk or element before, or has not run with it yet
+   * @return whether the guest did not have the disk or element before, or has not run with it yet. A disk that is being handed over is not new
    * @throws LeaseFailure if libvirt must not continue
    */
   boolean acquire(Wanted asked) throws LeaseFailure {
     turn.lock();
     try {
+      offered = Set.of();
       GuestNeeds needs = needs(status());
       noteLimitation(needs);
       Optional<Wanted> listed =
           Optional.ofNullable(needs.listed().get(asked.key()))
               .filter(it -> asked.shared() || !it.shared() || isTransient(it, needs));
-      boolean isNew = needs.isStarting();
+      boolean isNew = needs.isStarting() && !migration.isHeld();
       if (listed.isPresent()) {
         try {
           startCpus(needs, needs.status().orElseThrow(), listed.get());
@@ -502,11 +510,19 @@ final class GuestHolder {
       history.requireFreshManagedSave(needs, leases);
       mayBeRestored = false;
     }
-    leases.take(
-        needs.listed().values().stream().filter(it -> !it.shared() || it.equals(asked)).toList(),
-        waiting(staleProcessCheck(needs))
-            .waitingForSameGuest(maxWait(needs))
-            .withShareEnough(migration.isHeld()));
+    StoreWaits.Change take =
+        () ->
+            leases.take(
+                needs.listed().values().stream().filter(it -> !it.shared() || it.equals(asked)).toList(),
+                waiting(staleProcessCheck(needs))
+                    .waitingForSameGuest(maxWait(needs))
+                    .withShareEnough(migration.isHeld()));
+    if (status.migrates()) {
+      // A refusal would not help the guest, because the other host needs the storage, too.
+      new StoreWaits(services.manager(), services.world()).throughOutage(take, this::alive);
+    } else {
+      take.make();
+    }
     handover.cpusStart(status);
     wasAllowedToRun = true;
     // The destination of a migration is recorded as the last writer only once it runs, since the
@@ -535,6 +551,9 @@ final class GuestHolder {
    * has closed the image. The leases stay for as long as the status file lists it.
    */
   void release(Wanted.Key key) throws LeaseFailure {
+    if (offered.contains(key)) {
+      return;
+    }
     turn.lock();
     try {
       announcements.withdraw(key);
@@ -547,9 +566,31 @@ final class GuestHolder {
         held.release(held.leasesFor(key).stream().map(ResourceLocation::id).toList());
         services.log().info(guest + " gave up " + key.described());
       }
-      if (needs.status().isPresent()) {
-        boolean _ = giveUpUnneeded(needs, role(needs));
+      Role role = role(needs);
+      if (role == Role.OFFERING || role == Role.UNDECIDED) {
+        // The migration proceeds meanwhile, and its destination waits for the offer.
+        Set<Wanted.Key> listed = new HashSet<>(needs.listed().keySet());
+        announcements.all().forEach(it -> listed.remove(it.key()));
+        offered = listed;
+        services.world().tasks().start("offer of " + guest, this::offer);
+      } else if (needs.status().isPresent()) {
+        boolean _ = giveUpUnneeded(needs, role);
       }
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  /** Offers the leases, unless the migration has failed since libvirt released them. */
+  private void offer() {
+    turn.lock();
+    try {
+      GuestNeeds needs = needs(status());
+      if (role(needs) == Role.OFFERING) {
+        boolean _ = giveUpUnneeded(needs, Role.OFFERING);
+      }
+    } catch (LeaseFailure e) {
+      services.log().debug(e.message()); // The next comparison tries again, and reports it.
     } finally {
       turn.unlock();
     }
@@ -602,27 +643,35 @@ final class GuestHolder {
     turn.lock();
     try {
       GuestNeeds needs = needs(status());
-      return needs.runs()
-          && needs.status().filter(DomainStatus::migrates).isEmpty()
-          && !migration.isHeld()
-          && leases
-              .plan(
-                  needs.exclusive().stream().filter(this::isNewConflict).toList(),
-                  Terms.of(Check.NONE, NO_WAIT))
-              .values()
-              .stream()
-              .flatMap(List::stream)
-              .flatMap(need -> held.holdersOf(need.where()).stream())
-              .filter(it -> it.mode() == HoldMode.EXCLUSIVE && it.alive().orElse(it.local()))
-              .anyMatch(
-                  it ->
-                      it.guestUuid()
-                          .filter(uuid -> !it.local() || !uuid.equals(guest.uuid()))
-                          .isPresent());
+      if (!needs.runs() || needs.status().filter(DomainStatus::migrates).isPresent() || migration.isHeld()) {
+        return false;
+      }
+      List<Wanted> disks = needs.exclusive().stream().filter(this::isNewConflict).toList();
+      return leases.plan(disks, Terms.of(Check.NONE, NO_WAIT)).values().stream()
+          .flatMap(List::stream)
+          .anyMatch(need -> isKnownOf(need, all -> all.stream().anyMatch(this::isOtherWriter)));
     } catch (LeaseFailure e) {
       return false; // The comparison reports this failure.
     } finally {
       turn.unlock();
+    }
+  }
+
+  private boolean isOtherWriter(LeaseHolder holder) {
+    return holder.mode() == HoldMode.EXCLUSIVE
+        && holder.alive().orElse(holder.local())
+        && holder.guestUuid().filter(it -> !holder.local() || !it.equals(guest.uuid())).isPresent();
+  }
+
+  /**
+   * Whether the storage shows that a condition holds for the holders of a lease. The caller acts
+   * only on a yes, and otherwise asks again later.
+   */
+  private boolean isKnownOf(Need lease, Predicate<List<LeaseHolder>> condition) {
+    try {
+      return condition.test(held.holdersOf(lease.where()));
+    } catch (LeaseFailure e) {
+      return false;
     }
   }
 
@@ -669,6 +718,13 @@ final class GuestHolder {
     firstDisks = firstDisks.or(() -> Optional.of(new HashSet<>(needs.wanted().keySet())));
     firstDisks.orElseThrow().retainAll(needs.wanted().keySet());
     Role role = role(needs);
+    if (role != Role.OFFERING && role != Role.UNDECIDED) {
+      offered = Set.of();
+    }
+    if (role == Role.OWNER && needs.isStarting() && migration.isHeld()) {
+      // The guest stands still until libvirt has asked for its last disk, so no I/O may delay that.
+      return Outcome.NOTHING_TO_DO;
+    }
     List<Wanted> late = new ArrayList<>();
     lostFiles.keySet().removeIf(lease -> held.mode(lease).isEmpty());
     List<LeaseFailure> failures = new ArrayList<>(lostFiles.values());
@@ -685,9 +741,11 @@ final class GuestHolder {
     boolean isRecorded = history.update(needs, leases, hasWritten);
     if (role == Role.OFFERING) {
       releaseWhatIsTaken(needs);
+    } else if (role == Role.OWNER && migration.isHeld()) {
+      takeOverWhatIsLeft(needs).ifPresent(failures::add);
     }
     boolean isDone = giveUpUnneeded(needs, role) && isRecorded && failures.isEmpty();
-    boolean waitsForPeer = role != Role.ARRIVING && sharesOwnDisk(needs);
+    boolean waitsForPeer = role == Role.UNDECIDED || (role != Role.ARRIVING && sharesOwnDisk(needs));
     if (role == Role.OWNER && failures.isEmpty() && !waitsForPeer) {
       migration.release();
     }
@@ -711,13 +769,26 @@ final class GuestHolder {
       return lacked && needs.isDevice(wanted) && !Planner.isUnannounced(wanted);
     }
     leases.take(List.of(wanted), terms.withShareEnough(true));
-    for (Need need : plan) {
-      // A ballot that must fail would only disturb the source, which still shares the lease.
-      if (!held.meets(need) && held.holdersOf(need.where()).stream().allMatch(LeaseHolder::local)) {
-        held.strengthen(need, Duration.ZERO);
-      }
-    }
     return false;
+  }
+
+  /**
+   * Makes the leases exclusive that the source of the migration has left. A ballot for a lease that
+   * the source still shares would fail, and only disturb the source.
+   */
+  private Optional<LeaseFailure> takeOverWhatIsLeft(GuestNeeds needs) {
+    try {
+      held.strengthen(
+          needs.exclusive().stream()
+              .flatMap(wanted -> leases.heldFor(wanted).stream())
+              .filter(need -> !held.meets(need))
+              .filter(need -> isKnownOf(need, all -> all.stream().allMatch(LeaseHolder::local)))
+              .toList(),
+          Duration.ZERO);
+      return Optional.empty();
+    } catch (LeaseFailure e) {
+      return Optional.of(e);
+    }
   }
 
   private Role role(GuestNeeds needs) {
@@ -803,7 +874,7 @@ final class GuestHolder {
 
   private boolean isTaken(Need need) {
     return held.holds(need.id(), HoldMode.SHARED)
-        && held.holdersOf(need.where()).stream().anyMatch(this::isSameGuestElsewhere);
+        && isKnownOf(need, all -> all.stream().anyMatch(this::isSameGuestElsewhere));
   }
 
   /** Whether the holder is this guest on another host. */

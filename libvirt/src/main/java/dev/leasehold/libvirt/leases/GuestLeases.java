@@ -83,7 +83,8 @@ final class GuestLeases {
     }
 
     Terms withShareEnough(boolean enough) {
-      return new Terms(check, options, sameGuest, inherited, enough);
+      AcquireOptions taking = enough ? options.with(Choice.OFFERED) : options;
+      return new Terms(check, taking, sameGuest, inherited, enough);
     }
 
     private boolean waits() {
@@ -117,9 +118,11 @@ final class GuestLeases {
   Map<Wanted, List<Need>> plan(Collection<Wanted> things, Terms terms) throws LeaseFailure {
     Map<Wanted, List<Need>> found = new LinkedHashMap<>();
     for (Wanted wanted : things) {
-      // A lease that is not held is planned anew, because that waits for the join.
+      // A lease that is not held is planned anew, because that waits for the join. The
+      // destination of a migration has joined, and has planned before the guest stood still.
       List<Need> known = plans.getOrDefault(wanted, List.of());
-      List<Need> needs = areHeld(known) ? known : planFresh(wanted, terms);
+      boolean isCurrent = areHeld(known) || (terms.shareIsEnough() && !known.isEmpty());
+      List<Need> needs = isCurrent ? known : planFresh(wanted, terms);
       if (!needs.isEmpty()) {
         plans.put(wanted, needs);
         found.put(wanted, needs);
@@ -248,8 +251,8 @@ final class GuestLeases {
         }
       }
     }
-    require(terms.check(), unchecked);
     long checked = services.world().clock().bootNanos();
+    require(terms.check(), unchecked);
     List<Need> fresh =
         missing.values().stream().filter(it -> held.mode(it.id()).isEmpty()).toList();
     List<LeaseRequest> requests =
@@ -258,19 +261,14 @@ final class GuestLeases {
     if (refusal.isPresent()) {
       throw Refusals.of(refusal.get(), held.guest(), planned.keySet(), services.planner());
     }
-    List<ResourceId> strengthened = new ArrayList<>();
+    List<Need> tooWeak = missing.values().stream().filter(it -> !held.meets(it)).toList();
     try {
-      for (Need need : missing.values()) {
-        if (!held.meets(need)) {
-          held.strengthen(need, terms.sameGuest());
-          strengthened.add(need.id());
-        }
-      }
+      held.strengthen(tooWeak, terms.sameGuest());
       if (services.world().clock().bootNanos() - checked > CHECKS_EXPIRE.toNanos()) {
         require(terms.check(), unchecked);
       }
     } catch (LeaseFailure e) {
-      boolean _ = held.weaken(strengthened);
+      boolean _ = held.weaken(tooWeak.stream().filter(held::meets).map(Need::id).toList());
       held.release(fresh.stream().map(Need::id).toList());
       throw e;
     }

@@ -5,7 +5,7 @@ import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainStatus.Operation;
 import java.time.Instant;
 import java.util.Optional;
-import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 
 /**
  * The role of one QEMU process in a migration, which decides what happens to the guest's exclusive
@@ -30,10 +30,15 @@ final class Handover {
      * The CPUs are stopped for a destination with libvirt's sanlock plugin, which needs the leases
      * to be free.
      */
-    YIELDING
+    YIELDING,
+    /**
+     * The CPUs are stopped, but the store does not say which kind of destination there is. The
+     * leases stay as they are.
+     */
+    UNDECIDED
   }
 
-  private final BooleanSupplier hasDestination;
+  private final Supplier<Optional<Boolean>> hasDestination;
 
   /** The migration that the following fields are about. */
   private Optional<DomainStatus.Job> migration = Optional.empty();
@@ -54,9 +59,9 @@ final class Handover {
   private record Outdated(DomainStatus status, Optional<Instant> written) {}
 
   /**
-   * @param hasDestination checks whether another host holds the guest's migration lease
+   * @param hasDestination checks whether another host holds the guest's migration lease; its answer is empty if that is not known
    */
-  Handover(BooleanSupplier hasDestination) {
+  Handover(Supplier<Optional<Boolean>> hasDestination) {
     this.hasDestination = hasDestination;
   }
 
@@ -111,7 +116,9 @@ final class Handover {
     // Before the phase "perform" the destination has no process, and may not have its lease.
     boolean transfers = status.job().phase().startsWith("perform");
     boolean hasBegun = !status.job().phase().isEmpty() && !status.job().phase().startsWith("begin");
-    hadDestination = hadDestination || (hasBegun && hasDestination.getAsBoolean());
+    Optional<Boolean> answer =
+        hadDestination || !hasBegun ? Optional.of(hadDestination) : hasDestination.get();
+    hadDestination = answer.orElse(false);
     boolean justStopped = outdated.filter(it -> it.status().equals(status)).isPresent();
     if (cpusStart || !hasBegun || (status.isRunning() && !justStopped)) {
       return Role.OWNER;
@@ -119,6 +126,9 @@ final class Handover {
     wasOffered |= hadDestination || sharesOwnDisk;
     if (wasOffered) {
       return Role.OFFERING;
+    }
+    if (answer.isEmpty()) {
+      return Role.UNDECIDED;
     }
     return status.isPausedForSwitchOver() || (justStopped && transfers)
         ? Role.YIELDING

@@ -46,6 +46,7 @@ final class HeldLeases {
   private final LeaseManager manager;
   private final Tasks tasks;
   private final Clock clock;
+  private final StoreWaits waits;
   private final Guest guest;
   private final HolderId id;
   private final Log log;
@@ -54,6 +55,7 @@ final class HeldLeases {
     this.manager = manager;
     this.tasks = world.tasks();
     this.clock = world.clock();
+    this.waits = new StoreWaits(manager, world);
     this.guest = guest;
     this.id = id;
     this.log = log;
@@ -123,14 +125,17 @@ final class HeldLeases {
   /**
    * Who holds a lease, on any host; without hosts that are known to be dead or to have joined anew
    * since. Blocks on storage.
+   *
+   * @throws LeaseFailure if the lease cannot be read, so that its holders are unknown
    */
-  List<LeaseHolder> holdersOf(ResourceLocation lease) {
+  List<LeaseHolder> holdersOf(ResourceLocation lease) throws LeaseFailure {
     try {
       return manager.leases().whoHolds(lease).stream()
           .filter(holder -> holder.alive().orElseGet(() -> !isReplaced(holder, lease)))
           .toList();
     } catch (LeaseException e) {
-      return List.of(); // the lease was never made, or its acquisition will say what is wrong
+      Refusals.requireAnswer("lease " + lease.id(), e);
+      return List.of();
     }
   }
 
@@ -260,20 +265,24 @@ final class HeldLeases {
   }
 
   /**
-   * Converts a shared lease to an exclusive one.
+   * Converts shared leases to exclusive ones, all at the same time. After a failure, some of them
+   * may be exclusive.
    *
-   * @param maxWait for how long to try again while another holder shares the lease
+   * @param maxWait for how long to try again while another holder shares a lease
    */
-  void strengthen(Need need, Duration maxWait) throws LeaseFailure {
+  void strengthen(List<Need> needs, Duration maxWait) throws LeaseFailure {
     Retries retries = new Retries();
-    while (true) {
+    List<Need> left = needs;
+    while (!left.isEmpty()) {
       try {
-        manager.leases().convert(id, need.id(), HoldMode.EXCLUSIVE, true);
+        manager.leases().convertAll(id, left.stream().map(Need::id).distinct().toList(), HoldMode.EXCLUSIVE);
         return;
       } catch (LeaseException e) {
-        if (!e.code().isInUse() || !retries.pauseWithin(maxWait)) {
-          throw Refusals.of(need.described(), e);
+        List<Need> failed = left.stream().filter(it -> !meets(it)).toList();
+        if (failed.isEmpty() || !e.code().isInUse() || !retries.pauseWithin(maxWait)) {
+          throw Refusals.of((failed.isEmpty() ? left : failed).getFirst().described(), e);
         }
+        left = failed;
       }
     }
   }
@@ -320,12 +329,18 @@ final class HeldLeases {
    * The pauses between the attempts of one command. They start short, as a guest may be waiting.
    */
   private final class Retries {
-    private final long begun = clock.bootNanos();
+    private Optional<Long> firstFailure = Optional.empty();
     private Duration pause = FIRST_PAUSE;
 
-    /** Pauses and returns true, unless the command has lasted for longer than the limit. */
+    /**
+     * Pauses and returns true, unless the limit has passed since the first failure. On slow
+     * storage a limit other than zero grows by the time that a release takes there.
+     */
     boolean pauseWithin(Duration limit) {
-      if (clock.bootNanos() - begun >= limit.toNanos()) {
+      long now = clock.bootNanos();
+      long begun = firstFailure.orElse(now);
+      firstFailure = Optional.of(begun);
+      if (limit.isZero() || now - begun >= limit.plus(waits.releaseTime()).toNanos()) {
         return false;
       }
       tasks.sleep(pause);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.leases;
 
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.engine.resource.AcquireOptions;
@@ -20,8 +21,9 @@ import java.util.UUID;
  * it has the guest's disks for itself (docs/decisions/0081-leases-belong-to-the-process.md). It
  * tells the source where the guest goes, and it tells everybody else to keep off the disks.
  *
- * <p>Where the lease store cannot be reached, a migration does without it: the source then releases
- * its leases at the switch-over. The methods block on storage.
+ * <p>A guest that has no other lease in the store does not depend on the store. While that cannot
+ * be reached, such a guest migrates without this lease, and its source releases its leases at the
+ * switch-over. The methods block on storage.
  */
 record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
 
@@ -46,15 +48,20 @@ record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
   /**
    * Takes the lease for an incoming process.
    *
+   * @param own the leases that the guest needs exclusively
    * @param earlier for how long to wait for the destination of an earlier migration
-   * @throws LeaseFailure if that destination keeps the lease
+   * @throws LeaseFailure if that destination keeps the lease, or the store does not answer
    */
-  void take(AcquireOptions options, Duration earlier) throws LeaseFailure {
-    if (services.cluster().isHealthy()) {
+  void take(List<Need> own, AcquireOptions options, Duration earlier) throws LeaseFailure {
+    boolean needsStore = own.stream().map(Need::id).anyMatch(MigrationLease::isInStore);
+    if (needsStore || services.cluster().isHealthy()) {
       Optional<Refusal> refusal =
           held.acquire(List.of(of(guest.uuid()).request(HoldMode.EXCLUSIVE)), options, earlier);
       if (refusal.isPresent() && refusal.get().code().isInUse()) {
         throw Refusals.stillMigrating(guest, refusal.get());
+      }
+      if (needsStore) {
+        requireAnswer(refusal);
       }
       refusal.ifPresent(why -> services.log().warn(guest + ": " + why.message()));
     }
@@ -67,13 +74,33 @@ record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
     }
   }
 
-  /** Whether a process on another host holds the lease, because this guest migrates to it. */
-  boolean hasDestination() {
-    return holder(guest.uuid()).filter(holder -> !holder.local()).isPresent();
+  private void requireAnswer(Optional<Refusal> refusal) throws LeaseFailure {
+    if (refusal.filter(it -> Refusals.hasNoAnswer(it.code())).isPresent()) {
+      throw Refusals.of(refusal.orElseThrow(), guest, List.of(), services.planner());
+    }
   }
 
-  private Optional<LeaseHolder> holder(UUID uuid) {
-    return services.cluster().isHealthy()
+  private static boolean isInStore(ResourceId lease) {
+    return StoreAddress.isStore(lease.lockspace().toString());
+  }
+
+  /**
+   * Whether a process on another host holds the lease, because this guest migrates to it.
+   *
+   * @return empty if the store does not answer
+   */
+  Optional<Boolean> hasDestination() {
+    try {
+      boolean needsStore = held.all().stream().anyMatch(it -> isInStore(it.where().id()));
+      return Optional.of(holder(guest.uuid(), needsStore).filter(it -> !it.local()).isPresent());
+    } catch (LeaseFailure e) {
+      services.log().debug(guest + ": its destination is not known: " + e.message());
+      return Optional.empty();
+    }
+  }
+
+  private Optional<LeaseHolder> holder(UUID uuid, boolean needsStore) throws LeaseFailure {
+    return needsStore || services.cluster().isHealthy()
         ? held.holdersOf(of(uuid).where()).stream().findFirst()
         : Optional.empty();
   }
@@ -88,7 +115,7 @@ record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
       throws LeaseFailure {
     boolean isOnlyRead = wanted.shared() && !last.overlay().isEmpty();
     boolean hasArrived = last.guest().equals(guest.uuid()) && isHeld();
-    if (isOnlyRead || hasArrived || holder(last.guest()).isEmpty()) {
+    if (isOnlyRead || hasArrived || holder(last.guest(), isInStore(disk.id())).isEmpty()) {
       return;
     }
     // The destination may be unresponsive or just ending. An acquisition waits until that is known.
@@ -100,5 +127,6 @@ record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
     } else if (refusal.get().code().isInUse()) {
       throw Refusals.migrating(disk, last, refusal.get());
     }
+    requireAnswer(refusal);
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.leases;
 
+import dev.leasehold.storage.Reason;
 import dev.leasehold.cluster.AdditionalStores;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.engine.resource.LeaseHolder;
@@ -37,7 +38,31 @@ final class Refusals {
         && AdditionalStores.isNamedIn(refusal.message())) {
       return LeaseFailure.unavailable(refusal.message() + "; " + AdditionalStores.FORWARDED);
     }
-    return LeaseFailure.unavailable(LeaseFailure.withRemedy(refusal.message(), refusal.code()));
+    return notBusy(refusal.message(), refusal.code());
+  }
+
+  private static LeaseFailure notBusy(String message, ErrorCode code) {
+    return new LeaseFailure(
+        hasNoAnswer(code) ? LeaseFailure.Kind.HANGS : LeaseFailure.Kind.UNAVAILABLE,
+        LeaseFailure.withRemedy(message, code));
+  }
+
+  /** Whether a read or a write has timed out or failed, which says nothing about the lease. */
+  static boolean hasNoAnswer(ErrorCode code) {
+    return switch (code) {
+      case DBLOCK_READ, DBLOCK_WRITE, EMFILE, ENOMEM -> true;
+      default -> Reason.isNoAnswer(code.fault(""));
+    };
+  }
+
+  /**
+   * Fails if the read of a lease got no answer. Any other fault means that the lease was never
+   * created or is unusable, which its acquisition will report.
+   */
+  static void requireAnswer(String subject, LeaseException e) throws LeaseFailure {
+    if (hasNoAnswer(e.code())) {
+      throw notBusy(LeaseFailure.describe(subject, e), e.code());
+    }
   }
 
   /** Explains how the disks of the two guests are related, which the user may not know. */
@@ -133,7 +158,7 @@ final class Refusals {
   static LeaseFailure of(String subject, LeaseException e) {
     return isBusy(e.code())
         ? new LeaseFailure(LeaseFailure.Kind.BUSY, LeaseFailure.describe(subject, e))
-        : LeaseFailure.unavailable(subject, e);
+        : notBusy(LeaseFailure.describe(subject, e), e.code());
   }
 
   private static boolean isBusy(ErrorCode code) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine.resource;
 
+import dev.leasehold.storage.Reason;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.spi.MemberLockspace;
 import dev.leasehold.lease.AcquireException;
@@ -81,7 +82,14 @@ record ConvertCommand(
                 : lease.convertToShared(resource.changedLvb(), wait);
         resource.converted(hold, context.clock().wallTime());
       } catch (AcquireException e) {
-        resource.conversionFailed(mode, e.retract().isPresent());
+        // A conversion to shared mode has changed nothing if its first read got no answer.
+        boolean isUntouched =
+            mode == HoldMode.SHARED
+                && Reason.isNoAnswer(e)
+                && resource.open().flatMap(it -> it.lease().hold()).filter(it -> it.mode() != mode).isPresent();
+        if (!isUntouched) {
+          resource.conversionFailed(mode, e.retract().isPresent());
+        }
         e.retract().ifPresent(pending -> releaser.undoConversion(resource, pending));
         throw e;
       } finally {

@@ -43,7 +43,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Any other transition throws {@link IllegalStateException} and changes nothing. Holders are
  * added ({@link #join}) only in the states ACQUIRING and HELD; RELEASING and ORPHAN have no
  * holders. A failed conversion is recorded apart from the state ({@link #conversionFailed}): until
- * it is resolved, no holder can join the lease or convert it.
+ * it is resolved, no holder can join the lease.
  *
  * <p>Thread-safe: changed only under the lock of the table. The {@link #open} lease is used only by
  * the task that has called {@link #takeDisk}, or by the command that is acquiring the lease.
@@ -57,7 +57,7 @@ final class Resource {
     NONE,
     /** A conversion failed and is being undone; the lease keeps its old mode. */
     BEING_UNDONE,
-    /** The lease is between the two modes on the disk; only a release repairs that. */
+    /** The lease is between the two modes on the disk; a release repairs that, and so does a conversion to exclusive mode, which is a new ballot. */
     TWO_MODES
   }
 
@@ -162,7 +162,7 @@ final class Resource {
     return mode;
   }
 
-  /** Whether a failed conversion stands in the way of everything but a release. */
+  /** Whether a failed conversion keeps other holders from joining the lease. */
   boolean hasFailedConversion() {
     return conversionFault != ConversionFault.NONE;
   }
@@ -456,7 +456,7 @@ final class Resource {
       if (mode == wanted) {
         throw ErrorCode.EALREADY.fault(name + " is held in that mode already");
       }
-      if (state != ResourceState.HELD || conversionFault != ConversionFault.NONE) {
+      if (state != ResourceState.HELD || conversionFault == ConversionFault.BEING_UNDONE || lostOnDisk) {
         throw ErrorCode.EAGAIN.fault(name + ": another conversion is under way");
       }
       // Unlike sanlock, which forgets the sharers on its own host
@@ -474,6 +474,7 @@ final class Resource {
       require("converted", ResourceState.CONVERTING);
       hold = now;
       mode = now.mode();
+      conversionFault = ConversionFault.NONE;
       since = when;
       changed.add(id());
       if (mode == HoldMode.SHARED && lvb != null) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux.io;
 
+import dev.leasehold.linux.ffi.StatResult;
 import dev.leasehold.linux.FileCredentials;
 import dev.leasehold.linux.ffi.Descriptor;
 import dev.leasehold.linux.ffi.Errno;
@@ -62,10 +63,7 @@ final class Opener {
 
   LinuxBlockStore open(String path, Access access) throws StorageException {
     // Check the type first: merely opening a device can have effects, such as arming a watchdog.
-    requireFileOrDevice(
-        path,
-        FileErrors.statusOrThrow(
-            io.calls().statusOf(path, Freshness.CACHED), path, access.messagePrefix));
+    requireFileOrDevice(path, FileErrors.statusOrThrow(lookUp(path), path, access.messagePrefix));
     int flags =
         access.flag
             | OpenFlags.DIRECT
@@ -93,6 +91,19 @@ final class Opener {
       file.close();
       throw e;
     }
+  }
+
+  /**
+   * Looks a file up. NFS remembers a missing name until it sees that the directory has changed, so
+   * that answer is checked with the server (docs/spec/nfs.md 5).
+   */
+  private StatResult lookUp(String path) {
+    StatResult cached = io.calls().statusOf(path, Freshness.CACHED);
+    if (!(cached instanceof StatResult.Failed(int errno) && errno == Errno.ENOENT) || !path.startsWith("/")) {
+      return cached;
+    }
+    StatResult directory = io.calls().statusOf(LinuxStorage.directory(path), Freshness.FRESH);
+    return directory instanceof StatResult.Ok ? io.calls().statusOf(path, Freshness.CACHED) : directory;
   }
 
   /**

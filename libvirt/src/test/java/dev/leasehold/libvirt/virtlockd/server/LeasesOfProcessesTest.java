@@ -389,6 +389,7 @@ class LeasesOfProcessesTest {
   private static void switchOver(Qemu source, String disk) throws IOException {
     source.is(SENDING, disk).release(disk);
     source.is(SWITCHING_OVER, disk);
+    eventually("false", () -> String.valueOf(source.holds(disk).equals(EXCLUSIVE)));
   }
 
   @Test
