@@ -67,7 +67,8 @@ record OfferedShare(DiskSet disks, LeaseEnvironment env, Pause pause) {
       Sectors found = disks.series(this::readLeaderAndSectors);
       LeaderRecord leader = found.leader();
       long hostId = env.member().hostId();
-      if (disks.swaps() || leader.ownerId() == hostId || found.laterBallots() > 0) {
+      // A leader record that a third host wrote may have too low a num_hosts (see HostRange).
+      if (disks.swaps() || leader.writeId() != leader.ownerId() || leader.ownerId() == hostId || found.laterBallots() > 0) {
         return Optional.empty();
       }
       if (found.isOffered()) {
@@ -120,12 +121,11 @@ record OfferedShare(DiskSet disks, LeaseEnvironment env, Pause pause) {
 
     /**
      * Whether the owner shares its version. Its sector says that one write before the leader record
-     * is free. A record that a third host wrote may have too low a num_hosts ({@link HostRange}).
+     * is free.
      */
     boolean isOffered() {
       HostSector owners = byHost.get(leader.ownerId());
       return owners != null
-          && leader.writeId() == leader.ownerId()
           && owners.dblock().lver() == leader.lver()
           && owners.dblock().isReleased()
           && owners.mode().equals(ModeBlock.shared(leader.ownerGeneration()));

@@ -860,7 +860,7 @@ final class GuestHolder {
 
   /**
    * Releases the offered leases that the destination of the migration shares by now. The
-   * destination takes its shares only when this process has made its images inactive.
+   * destination takes its shares only when this process has made its images inactive. Only the destination's holder note proves a share, because its mark may still be retracted.
    */
   private void releaseWhatIsTaken(GuestNeeds needs) {
     held.release(

@@ -252,7 +252,7 @@ final class HeldLeases {
     if (refusal.code() == ErrorCode.EBUSY
         || (refusal.code() == ErrorCode.EAGAIN && culprit.map(LeaseHolder::local).orElse(true))
         || culprit.flatMap(LeaseHolder::who).filter(Claim.HOLDER::equals).isPresent()) {
-      return TRANSIENT_WAIT;
+      return TRANSIENT_WAIT.plus(waits.changeTime());
     }
     // A holder without a note may be this guest or another: sanlock's daemon writes no notes.
     boolean isSameGuest =

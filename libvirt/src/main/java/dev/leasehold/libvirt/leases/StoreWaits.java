@@ -18,7 +18,10 @@ import java.util.function.BooleanSupplier;
  */
 record StoreWaits(LeaseManager manager, DiskLeases.World world) {
   /** A release or a conversion of a lease takes at most this many reads and writes in a row. */
-  private static final int TRANSFERS = 4;
+  private static final int TRANSFERS = 6;
+
+  /** Several hosts that share one backing file at the same moment need several ballots each. */
+  private static final int CONTENDED_TRANSFERS = 100;
 
   /** Within this many io timeouts, a renewal shows an outage, or a failed release is repeated. */
   private static final int IO_TIMEOUTS = 4;
@@ -31,20 +34,18 @@ record StoreWaits(LeaseManager manager, DiskLeases.World world) {
     void make() throws LeaseFailure;
   }
 
-  /** How long another holder may need to give a lease up, judged by the last renewal. */
+  /** How long another host may need to give a lease up. */
   Duration releaseTime() {
-    try {
-      Optional<LockspaceView> store = store();
-      List<RenewalRecord> renewals =
-          store.isEmpty()
-              ? List.of()
-              : manager.lockspaces().renewalHistory(store.get().spec().name());
-      return renewals.isEmpty()
-          ? Duration.ZERO
-          : renewals.getLast().readTime().plus(renewals.getLast().writeTime()).multipliedBy(TRANSFERS);
-    } catch (LeaseException e) {
-      return Duration.ZERO; // The store has just been left.
-    }
+    return latency().multipliedBy(TRANSFERS);
+  }
+
+  /** How long a lease may be busy with a ballot or a release of another holder on this host. */
+  Duration changeTime() {
+    return latency().multipliedBy(CONTENDED_TRANSFERS);
+  }
+
+  private Duration latency() {
+    return store().map(it -> manager.lockspaces().latency(it.spec().name())).orElse(Duration.ZERO);
   }
 
   /**

@@ -20,6 +20,8 @@ import static dev.leasehold.libvirt.virtlockd.server.GuestState.SWITCHING_OVER;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.leasehold.cluster.naming.LeaseName;
+import java.util.concurrent.atomic.AtomicBoolean;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.libvirt.virtlockd.rpc.LockCall;
 import dev.leasehold.libvirt.virtlockd.rpc.RpcError;
@@ -406,6 +408,47 @@ class LeasesOfProcessesTest {
     destination.is(RUNNING, disk);
     source.end();
     destination.awaitHolds(disk, EXCLUSIVE);
+  }
+
+  @Test
+  void aSourceThatGetsNoAnswerAboutItsDestinationKeepsItsLeasesAndAsksAgain() throws Exception {
+    String disk = "/srv/stalls";
+    Qemu source = Qemu.on(one, "stalls").boot(disk);
+    destination("stalls", disk);
+    one.unanswered.set(path -> path.matches(".*/[0-9a-f]{32}"));
+    try {
+      source.is(SENDING, disk).release(disk);
+      assertThat(source.is(SWITCHING_OVER, disk).holds(disk)).isEqualTo(EXCLUSIVE);
+    } finally {
+      one.unanswered.set(_ -> false);
+    }
+    source.awaitHolds(disk, SHARED);
+  }
+
+  @Test
+  void aDestinationThatGetsNoAnswerAsksAgain() throws Exception {
+    String disk = "/srv/patient";
+    Qemu source = Qemu.on(one, "patient").boot(disk);
+    Qemu destination = destination("patient", disk);
+    switchOver(source, disk);
+    AtomicBoolean hasFailed = failOnce(two, disk);
+    assertThat(destination.is(RECEIVED, disk).acquire(disk)).isEqualTo(GRANTED);
+    assertThat(hasFailed).isTrue();
+  }
+
+  /** The lease itself could be acquired, but its last writer may have made the start unsafe. */
+  @Test
+  void aStartIsRefusedIfTheHistoryOfItsDiskCannotBeRead() throws Exception {
+    String disk = "/srv/unread";
+    AtomicBoolean _ = failOnce(three, disk);
+    assertThat(start(three, "unread", disk)).contains(disk, "gives no answer");
+  }
+
+  /** Lets the next opening of a disk's lease time out, and tells whether that has happened. */
+  private static AtomicBoolean failOnce(TestHost host, String disk) {
+    AtomicBoolean hasFailed = new AtomicBoolean();
+    host.unanswered.set(path -> path.endsWith(LeaseName.ofPath(disk)) && !hasFailed.getAndSet(true));
+    return hasFailed;
   }
 
   /** QEMU resumes by itself then, and libvirt does not ask for anything. */

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.virtlockd.server;
 
+import java.util.function.Predicate;
+import java.util.concurrent.atomic.AtomicReference;
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.cluster.PromiseNetwork;
@@ -63,6 +65,9 @@ final class TestHost implements AutoCloseable {
   private final VirtlockdServer server;
   private final List<Process> guests = new ArrayList<>();
 
+  /** Chooses the files whose opening times out on this host. */
+  final AtomicReference<Predicate<String>> unanswered = new AtomicReference<>(_ -> false);
+
   /** The number of tasks that {@link #leases} has started and that still run. */
   private final AtomicInteger leaseTasks = new AtomicInteger();
 
@@ -93,7 +98,7 @@ final class TestHost implements AutoCloseable {
         new EnginePorts(
             clock,
             tasks,
-            new DeviceStorage(new LinuxStorage()),
+            new DeviceStorage(new UnansweredOpens(new LinuxStorage(), unanswered)),
             processes,
             new NoWatchdog(),
             new SplittableRandom(7));
