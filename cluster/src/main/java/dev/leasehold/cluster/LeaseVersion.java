@@ -5,7 +5,9 @@ import dev.leasehold.lease.LeaseOwners;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaderRecord;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * One version of a lease, as its leader record or a ballot has it.
@@ -36,9 +38,10 @@ public record LeaseVersion(Member owner, long lver, boolean free) {
    * @param ballot the outcome of a ballot for a later version than the leader record's. That ballot
    *     is unfinished, or a late write has set the leader record back
    * @param sharers the hosts that hold the lease in shared mode, alive or not
+   * @param newestBallots see {@link LeaseOwners#newestBallots}
    */
   public record WithBallot(
-      LeaseVersion leader, Optional<LeaseVersion> ballot, List<Member> sharers) {
+      LeaseVersion leader, Optional<LeaseVersion> ballot, List<Member> sharers, Map<Long, Long> newestBallots) {
 
     /** Converts a lease that was read; empty if the lease was never taken. */
     static Optional<WithBallot> of(LeaseOwners lease) {
@@ -52,8 +55,25 @@ public record LeaseVersion(Member owner, long lver, boolean free) {
                           it.lver(),
                           it.givenUp()));
       List<Member> sharers =
-          lease.sharers().stream().map(it -> new Member(it.hostId(), it.generation())).toList();
-      return LeaseVersion.of(lease.leader()).map(leader -> new WithBallot(leader, ballot, sharers));
+          (lease.ownerShares() ? lease.owners() : lease.sharers()).stream().map(it -> new Member(it.hostId(), it.generation())).toList();
+      return LeaseVersion.of(lease.leader()).map(leader -> new WithBallot(leader, ballot, sharers, lease.newestBallots()));
+    }
+
+    /**
+     * Whether a host other than {@code owner} has asked for the lease after a version. That may be
+     * the only trace of a migration's destination, whose share does not raise the version.
+     */
+    public boolean wasAskedForAfter(long lver, Member owner) {
+      return newestBallots.entrySet().stream()
+          .anyMatch(it -> it.getKey() != owner.hostId() && it.getValue() > lver);
+    }
+
+    /** Returns the hosts, alive or not, that have got the lease after a version and still have it. */
+    public List<Member> holdersAfter(long lver) {
+      return Stream.concat(
+              Stream.of(newest()).filter(it -> !it.free() && it.lver() > lver).map(LeaseVersion::owner),
+              sharers.stream().filter(it -> newestBallots.getOrDefault(it.hostId(), 0L) > lver))
+          .toList();
     }
 
     /** Returns the newest version. The next holder gets the version after it. */

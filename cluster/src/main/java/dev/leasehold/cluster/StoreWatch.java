@@ -170,15 +170,7 @@ public final class StoreWatch {
     return freeAt.find(host);
   }
 
-  /**
-   * Reads the leader record of a lease; empty if the lease was removed, or belongs to another
-   * lockspace.
-   */
-  public Optional<LeaseVersion> leader(String lease) throws IOException {
-    return read(() -> LeaseVersion.of(manager.leases().readResource(store.lease(lease))));
-  }
-
-  /** Like {@link #leader}, but also reads the ballots, which takes longer. */
+  /** Reads a lease with its ballots; empty if it was removed, or belongs to another lockspace. */
   public Optional<LeaseVersion.WithBallot> wholeLease(String lease) throws IOException {
     return read(() -> LeaseVersion.WithBallot.of(manager.leases().readOwners(store.lease(lease))));
   }

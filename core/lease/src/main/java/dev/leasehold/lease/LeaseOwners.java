@@ -26,6 +26,7 @@ import java.util.stream.Stream;
  * @param exclusive the owner that the leader names, if any
  * @param givenBack whether that owner has released the lease although it is still named ({@link
  *     BallotArea#isGivenBack})
+ * @param ownerShares whether that owner's mode block says SHARED, as in the middle of a conversion
  * @param sharers the hosts whose mode block says SHARED, except that owner, by ascending host id
  * @param ballot the newest ballot for a version that the leader record does not show
  * @param newestBallots for each host id that has used the lease, the version of its last ballot. A
@@ -36,6 +37,7 @@ public record LeaseOwners(
     Geometry geometry,
     Optional<Owner> exclusive,
     boolean givenBack,
+    boolean ownerShares,
     List<Owner> sharers,
     Optional<Proposal> ballot,
     Map<Long, Long> newestBallots) {
@@ -117,13 +119,14 @@ public record LeaseOwners(
     area.forEachUsed(
         (hostId, sector) -> {
           newest.put(hostId, sector.dblock().lver());
-          boolean isOwner = exclusive.filter(owner -> owner.hostId() == hostId).isPresent();
-          if (sector.mode().isShared() && !isOwner) {
+          if (sector.mode().isShared()) {
             sharers.add(new Owner(hostId, sector.mode().generation(), 0));
           }
         });
+    boolean ownerShares =
+        exclusive.isPresent() && sharers.removeIf(it -> it.hostId() == leader.ownerId());
     return new LeaseOwners(
-        leader, geometry, exclusive, area.isGivenBack(), sharers, ballot(leader, area), newest);
+        leader, geometry, exclusive, area.isGivenBack(), ownerShares, sharers, ballot(leader, area), newest);
   }
 
   private static Optional<Proposal> ballot(LeaderRecord leader, BallotArea area) {

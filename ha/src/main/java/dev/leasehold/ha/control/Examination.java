@@ -60,6 +60,11 @@ public record Examination(
     }
   }
 
+  /** Whether the storage or the cluster key has kept this host from reading the guest's leases. */
+  boolean hasFailed() {
+    return fault.isPresent() || file == RecordFile.LOCKED;
+  }
+
   /** Whether this examination is too old to decide a start. */
   boolean isStale(GuestView.Host host) {
     return host.isOver(at, FRESH);

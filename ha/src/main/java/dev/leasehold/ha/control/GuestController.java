@@ -482,6 +482,7 @@ final class GuestController {
     return next.downtime().isPresent()
         || isStartPending()
         || leftover.isPending()
+        || examination.filter(it -> it.hasFailed() && it.record().equals(record())).isPresent()
         || note.restart().isPresent()
         || note.ending().filter(it -> it.cause() == GuestNote.Cause.OPEN).isPresent()
         || snapshot

@@ -196,7 +196,7 @@ final class GuestMachine {
 
   private Decision byRecord(GuestRecord record) {
     if (record.run().end() == End.ON_PURPOSE) {
-      return stopped(record);
+      return RestartRules.afterStop(view, record, stopped(record));
     }
     if (view.cluster().isEmpty()) {
       return Decision.of(UNKNOWN, CLUSTER_UNREADABLE);

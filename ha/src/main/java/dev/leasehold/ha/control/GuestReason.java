@@ -66,6 +66,10 @@ public enum GuestReason {
       "a command or another guest may have written to its disks since, or their lease files were"
           + " removed; start it by hand if its disks are sound, or else end this alarm: leasehold"
           + " guests %s --forget"),
+  LOST_UNRECORDED(
+      "it was migrating to another host or starting there, and has ended before that host had"
+          + " recorded it; make sure that it runs nowhere and start it by hand, or else end this"
+          + " alarm: leasehold guests %s --forget"),
   BOUND("it has %s, which stays with host %s; bring that host back"),
   NOT_FENCED("host %s has no watchdog. Once its power is off, run: leasehold fenced %s"),
   REPLACED_NOT_FENCED(

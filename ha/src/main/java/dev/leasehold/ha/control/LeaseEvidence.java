@@ -8,14 +8,18 @@ import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.LastWriter;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Stream;
 
 /**
  * What the leases say about a guest's record.
@@ -31,6 +35,11 @@ import java.util.Optional;
  * <p>A lease that is free in the recorded version needs an explanation. Unless the record has one,
  * such as a crash or a failed restart, the guest was stopped on purpose.
  *
+ * <p>In a migration the recorded run shares its leases, which counts as having them. The share of
+ * the destination does not raise the version, so any other host's ballot after that offer means
+ * that the guest may have run there. A <i>successor</i> is another host that has got a lease after
+ * the recorded run and still has it, unless its note names another holder than this guest.
+ *
  * @param untouched the untouched leases, in their present versions
  * @param inUse whether a host that is not known to be dead holds one of the guest's leases
  * @param isStillHeld whether the recorded run holds one of its leases
@@ -38,15 +47,19 @@ import java.util.Optional;
  *     this one. The guest may have run there under another UUID, or without a record
  * @param isSettled whether a person is known to have stopped or started the guest: the recorded run
  *     has released its leases without another explanation, or a later process of the guest has run
+ * @param liveSuccessors the successors that are not known to be dead
+ * @param isLostUnrecorded whether the guest may have been lost on a host that had not recorded it
  */
 public record LeaseEvidence(
     List<RecordedLease> untouched,
     boolean inUse,
     boolean isStillHeld,
     boolean wasUsedElsewhere,
-    boolean isSettled) {
+    boolean isSettled,
+    List<Member> liveSuccessors,
+    boolean isLostUnrecorded) {
   /** The evidence of a guest whose leases were not read. */
-  static final LeaseEvidence NONE = new LeaseEvidence(List.of(), false, false, false, false);
+  static final LeaseEvidence NONE = new LeaseEvidence(List.of(), false, false, false, false, List.of(), false);
 
   /** What the holders of a lease have done since the recorded run. */
   enum LaterUse {
@@ -61,44 +74,78 @@ public record LeaseEvidence(
   }
 
   /** What was read of one lease. */
-  record Reading(WithBallot state, LaterUse use) {}
+  record Reading(WithBallot state, List<HolderNote> notes, LaterUse use) {
+    private List<Member> successors(GuestRecord record, RecordedLease lease) {
+      Optional<UUID> guest = Optional.of(record.uuid());
+      return state.holdersAfter(lease.lver()).stream()
+          .filter(host -> !host.equals(record.run().member()))
+          .filter(host -> newestNote(host, lease).map(it -> it.guestUuid().equals(guest)).orElse(true))
+          .toList();
+    }
+
+    private Optional<HolderNote> newestNote(Member host, RecordedLease lease) {
+      return laterNotes(host, lease).max(Comparator.comparingLong(HolderNote::lver));
+    }
+
+    private Stream<HolderNote> laterNotes(Member host, RecordedLease lease) {
+      return notes.stream().filter(it -> isOf(host, it) && it.lver() > lease.lver());
+    }
+
+    /** Whether a host shares the lease, or has shared it for this guest before a conversion. */
+    private boolean isDestination(Member host, GuestRecord record, RecordedLease lease) {
+      return state.sharers().contains(host)
+          || laterNotes(host, lease)
+              .anyMatch(it -> it.shared() && it.guestUuid().equals(Optional.of(record.uuid())));
+    }
+
+    /**
+     * Whether another host may have taken a share of the recorded version, even if it has released
+     * that share since. A failed restart leaves the same trace, and the record explains it.
+     */
+    private boolean mayBeHandedOver(GuestRecord record, RecordedLease lease) {
+      Member source = record.run().member();
+      return !record.tried()
+          && state.leader().lver() == lease.lver()
+          && (state.leader().free() || state.sharers().contains(source))
+          && state.wasAskedForAfter(lease.lver(), source);
+    }
+  }
+
+  private static boolean isOf(Member host, HolderNote note) {
+    return note.hostId() == host.hostId() && note.generation() == host.generation();
+  }
 
   /** Reads the leases of a record. Blocks on storage. */
   static LeaseEvidence read(GuestRecord record, MembershipView hosts, StoreWatch store)
       throws IOException {
     Map<RecordedLease, Reading> states = new LinkedHashMap<>();
     for (RecordedLease lease : record.leases()) {
-      Optional<WithBallot> state = read(record, lease, store);
+      Optional<WithBallot> state = store.wholeLease(lease.name());
       if (state.isPresent()) {
-        states.put(
-            lease, new Reading(state.get(), laterUse(record, lease, state.get().newest(), store)));
+        states.put(lease, read(record, lease, state.get(), store));
       }
     }
     return of(record, hosts, states);
   }
 
-  /**
-   * Reads a lease. Its leader record is enough, unless a restart may have left an unfinished
-   * ballot, or the lease has another version than the recorded one.
-   */
-  private static Optional<WithBallot> read(
-      GuestRecord record, RecordedLease lease, StoreWatch store) throws IOException {
-    if (record.tried()) {
-      return store.wholeLease(lease.name());
+  /** Reads the holder notes of a lease, if it may have had a later owner. */
+  private static Reading read(
+      GuestRecord record, RecordedLease lease, WithBallot state, StoreWatch store)
+      throws IOException {
+    if (state.newest().lver() <= lease.lver() && !record.tried()) {
+      return new Reading(state, List.of(), LaterUse.UNKNOWN);
     }
-    Optional<LeaseVersion> leader = store.leader(lease.name());
-    return leader.filter(it -> it.lver() != lease.lver()).isPresent()
-        ? store.wholeLease(lease.name())
-        : leader.map(it -> new WithBallot(it, Optional.empty(), List.of()));
+    List<HolderNote> notes = store.notes(lease.name());
+    return new Reading(state, notes, laterUse(record, lease, state.newest(), notes, store));
   }
 
   private static LaterUse laterUse(
-      GuestRecord record, RecordedLease lease, LeaseVersion newest, StoreWatch store)
+      GuestRecord record,
+      RecordedLease lease,
+      LeaseVersion newest,
+      List<HolderNote> notes,
+      StoreWatch store)
       throws IOException {
-    if (newest.lver() <= lease.lver() && !record.tried()) {
-      return LaterUse.UNKNOWN;
-    }
-    List<HolderNote> notes = store.notes(lease.name());
     Optional<HolderNote> exclusive = notes.stream().filter(it -> !it.shared()).findFirst();
     Optional<HolderNote> own =
         exclusive.filter(it -> it.guestUuid().equals(Optional.of(record.uuid())));
@@ -128,8 +175,9 @@ public record LeaseEvidence(
     }
     // A start replaces the note of an earlier writer. Only a person may decide that.
     long latestOwn = record.tried() ? lease.lver() + 1 : Long.MAX_VALUE;
-    // sanlock's daemon writes no notes, so at least the newest version must have one.
-    return notes.stream().anyMatch(it -> it.lver() == newest.lver())
+    // sanlock's daemon writes no notes, so at least the newest version must have one. The note
+    // of an offered share names a version that another host can still get.
+    return notes.stream().anyMatch(it -> it.lver() == newest.lver() && isOf(newest.owner(), it))
             && own.filter(it -> it.lver() <= latestOwn).isPresent()
         ? LaterUse.HARMLESS
         : LaterUse.UNKNOWN;
@@ -140,32 +188,40 @@ public record LeaseEvidence(
       GuestRecord record, MembershipView hosts, Map<RecordedLease, Reading> states) {
     End end = record.run().end();
     boolean isExplained = record.tried() || end.isUnintended() || end == End.STORE_LOST;
-    List<RecordedLease> stillHeld =
-        states.entrySet().stream()
-            .filter(
-                it ->
-                    it.getValue()
-                        .state()
-                        .newest()
-                        .equals(new LeaseVersion(record.run().member(), it.getKey().lver(), false)))
-            .map(Map.Entry::getKey)
-            .toList();
+    Member recorded = record.run().member();
+    List<Member> successors = new ArrayList<>();
     List<RecordedLease> untouched = new ArrayList<>();
+    boolean isAnyHeld = false;
+    boolean isAnyHandedOver = false;
     boolean inUse = false;
     boolean hasRun = false;
     boolean hasReleasedAll = !states.isEmpty();
     boolean wasUsedElsewhere = false;
     for (Map.Entry<RecordedLease, Reading> found : states.entrySet()) {
       RecordedLease lease = found.getKey();
-      WithBallot state = found.getValue().state();
-      LaterUse use = found.getValue().use();
+      Reading reading = found.getValue();
+      WithBallot state = reading.state();
+      LaterUse use = reading.use();
       LeaseVersion newest = state.newest();
+      List<Member> later = reading.successors(record, lease);
+      successors.addAll(later);
+      boolean isHandedOver =
+          reading.mayBeHandedOver(record, lease)
+              || later.stream().anyMatch(host -> reading.isDestination(host, record, lease));
+      isAnyHandedOver |= reading.mayBeHandedOver(record, lease);
+      boolean isHeld =
+          !isHandedOver
+              && newest.owner().equals(recorded)
+              && newest.lver() == lease.lver()
+              && (!newest.free() || state.sharers().contains(recorded));
+      isAnyHeld |= isHeld;
       boolean mayBeHeld = !newest.free() && !hosts.liveness(newest.owner()).isGone();
       long lastHost = state.leader().owner().hostId();
       wasUsedElsewhere |=
-          use != LaterUse.HARMLESS
-              && lastHost != record.run().member().hostId()
-              && hosts.me().hostId() != lastHost;
+          isHandedOver
+              || (use != LaterUse.HARMLESS
+                  && lastHost != recorded.hostId()
+                  && hosts.me().hostId() != lastHost);
       // A lease file that was removed and created again starts at version 1. So the same version
       // stands for the recorded run only if the lease also has the recorded owner.
       boolean isRecordedVersion =
@@ -177,7 +233,8 @@ public record LeaseEvidence(
       boolean isAbandoned = isNext && state.leader().lver() == lease.lver() && !mayBeHeld;
       boolean isUntouched =
           use != LaterUse.OTHER_WRITER
-              && (stillHeld.contains(lease)
+              && !isHandedOver
+              && (isHeld
                   || (isExplained && isRecordedVersion)
                   || isAbandoned
                   || isStarters
@@ -196,14 +253,26 @@ public record LeaseEvidence(
       inUse |= mayBeHeld && state.ballot().isEmpty() && !isLeftToThisHost;
       inUse |= state.sharers().stream().anyMatch(host -> !hosts.liveness(host).isGone());
     }
+    List<Member> live = successors.stream().filter(it -> !hosts.liveness(it).isGone()).toList();
+    boolean isLostUnrecorded =
+        live.isEmpty() && (!successors.isEmpty() || (isAnyHandedOver && end != End.ON_PURPOSE));
     return new LeaseEvidence(
         untouched,
         inUse,
-        !stillHeld.isEmpty(),
+        isAnyHeld,
         wasUsedElsewhere,
         (hasRun || hasReleasedAll)
             && untouched.isEmpty()
-            && states.size() == record.leases().size());
+            && !isAnyHandedOver
+            && !isLostUnrecorded
+            && states.size() == record.leases().size(),
+        live,
+        isLostUnrecorded);
+  }
+
+  /** Whether a successor has died since the leases were read. */
+  boolean isOutdated(MembershipView hosts) {
+    return liveSuccessors.stream().anyMatch(it -> hosts.liveness(it).isGone());
   }
 
   /** Whether all leases of a record are untouched. */

@@ -16,6 +16,7 @@ import static dev.leasehold.ha.control.GuestReason.LEASES_IN_USE;
 import static dev.leasehold.ha.control.GuestReason.LEAVES_THIS_HOST;
 import static dev.leasehold.ha.control.GuestReason.LEFT_TO_HOST;
 import static dev.leasehold.ha.control.GuestReason.LEFT_TO_OTHERS;
+import static dev.leasehold.ha.control.GuestReason.LOST_UNRECORDED;
 import static dev.leasehold.ha.control.GuestReason.NOT_FENCED;
 import static dev.leasehold.ha.control.GuestReason.NO_ROOM;
 import static dev.leasehold.ha.control.GuestReason.OVERDUE;
@@ -111,7 +112,8 @@ final class RestartRules {
       return again(found, blocked(UNREADABLE, found.fault().get()));
     }
     if (found.leases().isSettled()) {
-      return Decision.of(STOPPED, DISKS_RELEASED); // The guest is not examined again.
+      return Decision.of(STOPPED, DISKS_RELEASED)
+          .withAction(found.leases().isOutdated(hosts()) ? Action.EXAMINE : Action.NONE);
     }
     if (found.policies().isHaOff(record) || found.isTakenInHand() || isSuspendedHere()) {
       return unexamined().withAction(Action.CANCEL_FAILOVER);
@@ -124,6 +126,44 @@ final class RestartRules {
         .or(() -> forBetterHost(found))
         .map(held -> again(found, held))
         .orElseGet(() -> inTurn(found, Action.RESTART));
+  }
+
+  /**
+   * Decides about a guest whose recorded run has ended on purpose. That is also how the source of a
+   * migration ends, and the destination may die before it has written its own record. So the leases
+   * are read once, and again if a host that had them then has died. The guest is never restarted.
+   *
+   * @param stopped the decision if nothing is wrong
+   */
+  static Decision afterStop(GuestView view, GuestRecord record, Decision stopped) {
+    boolean mayBeLost =
+        record.guest().wanted()
+            && !record.tried()
+            && view.hosts().isPresent()
+            && view.process().isEmpty()
+            && view.note().autostart().isEmpty();
+    return mayBeLost ? new RestartRules(view, record).afterStop(stopped) : stopped;
+  }
+
+  private Decision afterStop(Decision stopped) {
+    Optional<Examination> examined = view.examinationOf(Optional.of(record));
+    if (examined.filter(it -> it.fault().isEmpty()).isEmpty()) {
+      boolean wasLost = view.progress().last().filter(it -> it.reason() == LOST_UNRECORDED).isPresent();
+      Decision meanwhile = wasLost ? lostUnrecorded() : stopped;
+      return view.examination()
+          .filter(Examination::hasFailed)
+          .map(failed -> again(failed, meanwhile))
+          .orElse(meanwhile.withAction(Action.EXAMINE));
+    }
+    Examination found = examined.orElseThrow();
+    if (found.leases().isLostUnrecorded() && !found.policies().isHaOff(record)) {
+      return again(found, lostUnrecorded());
+    }
+    return found.leases().isOutdated(hosts()) ? stopped.withAction(Action.EXAMINE) : stopped;
+  }
+
+  private Decision lostUnrecorded() {
+    return blocked(LOST_UNRECORDED, ShellWord.of(record.guest().name()));
   }
 
   /**
@@ -355,6 +395,9 @@ final class RestartRules {
   /** Says why the guest may not be started here, and what to do. */
   private Optional<Decision> refusal(Examination found) {
     String here = host.settings().name();
+    if (found.leases().isLostUnrecorded() && !found.leases().coversAll(record)) {
+      return Optional.of(lostUnrecorded());
+    }
     if (found.leases().untouched().isEmpty()) {
       return Optional.of(blocked(DISKS_USED, ShellWord.of(record.guest().name())));
     }

@@ -284,8 +284,11 @@ final class StopRecorder {
     try {
       return ports
           .cluster()
-          .leader(lease.name())
-          .filter(it -> !it.owner().equals(record.run().member()))
+          .wholeLease(lease.name())
+          .filter(
+              it ->
+                  !it.leader().owner().equals(record.run().member())
+                      || it.wasAskedForAfter(lease.lver(), record.run().member()))
           .isPresent();
     } catch (IOException e) {
       return true; // In a moment the end is recorded without the lease.

@@ -25,6 +25,7 @@ import dev.leasehold.ha.record.RunId;
 import dev.leasehold.ha.record.SampleOffers;
 import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.HolderNote;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -42,6 +43,7 @@ import org.junit.jupiter.api.Test;
  */
 class GuestMachineTest {
   private static final Member KVM2 = new Member(2, 1);
+  private static final Member DESTINATION = new Member(4, 1);
   private static final Member KVM1_AFTER_BOOT = new Member(1, 2);
   private static final Member KVM1_WITH_NEW_ID = new Member(3, 1);
 
@@ -56,6 +58,9 @@ class GuestMachineTest {
 
   private final Map<Member, Liveness> liveness = new HashMap<>();
   private final List<Offer> offers = new ArrayList<>();
+  private List<Member> sharers = List.of();
+  private Map<Long, Long> ballots = Map.of();
+  private List<HolderNote> notes = List.of();
   private GuestRecord record = SampleRecords.of("web");
   private GuestNote note = GuestNote.NONE;
   private String machine = "m2";
@@ -224,6 +229,48 @@ class GuestMachineTest {
     assertStaysDown(GuestReason.DISKS_USED);
   }
 
+  // ---- migrations ----
+
+  /** The source has marked its lease as shared, but has not freed the leader record. */
+  @Test
+  void aHalfWrittenOfferFailsOverOnlyIfNoHostHasTakenIt() {
+    liveness.putAll(Map.of(KVM1, FENCED, DESTINATION, ALIVE));
+    sharers = List.of(KVM1);
+    assertThat(decide().action()).isEqualTo(Action.RESTART);
+
+    ballots = Map.of(DESTINATION.hostId(), 6L);
+    sharers = List.of(KVM1, DESTINATION);
+    assertThat(decide().reason()).isEqualTo(GuestReason.LEASES_IN_USE);
+
+    sharers = List.of(KVM1);
+    assertStaysDown(GuestReason.LOST_UNRECORDED);
+  }
+
+  /** A destination of version 0.4.0 takes its share by a ballot, as a backup does. */
+  @Test
+  void aDeadSharerOfAStoppedGuestIsAnAlarmUnlessItsNoteNamesAnotherHolder() {
+    record = record.ended(End.ON_PURPOSE);
+    leases.put("/web", free(DESTINATION, 6));
+    ballots = Map.of(DESTINATION.hostId(), 6L);
+    sharers = List.of(DESTINATION);
+    liveness.put(DESTINATION, ALIVE);
+    assertStaysDown(GuestReason.PLAIN);
+
+    liveness.put(DESTINATION, DEAD);
+    assertStaysDown(GuestReason.LOST_UNRECORDED);
+
+    notes = List.of(new HolderNote(true, false, 4, 1, 6, 0, 7, 0, "backup", Optional.empty(), "kvm4", "/web"));
+    assertStaysDown(GuestReason.PLAIN);
+  }
+
+  @Test
+  void theShareOfAHostThatHasDiedBeforeTheRecordedRunPreventsNoFailover() {
+    liveness.putAll(Map.of(KVM1, FENCED, DESTINATION, DEAD));
+    ballots = Map.of(DESTINATION.hostId(), 5L);
+    sharers = List.of(DESTINATION);
+    assertThat(decide().action()).isEqualTo(Action.RESTART);
+  }
+
   // ---- the cluster ----
 
   private static LeaseVersion held(Member owner, long lver) {
@@ -325,7 +372,7 @@ class GuestMachineTest {
       states.put(
           lease,
           new LeaseEvidence.Reading(
-              new WithBallot(leader, Optional.empty(), List.of()), LeaseEvidence.LaterUse.UNKNOWN));
+              new WithBallot(leader, Optional.empty(), sharers, ballots), notes, LeaseEvidence.LaterUse.UNKNOWN));
     }
     return new Examination(
         nanos,

@@ -486,7 +486,7 @@ final class Vm {
     Set<GuestReason> doubts = EnumSet.of(GuestReason.TOO_OFTEN, GuestReason.RECORD_UNFIT);
     // A late write can replace the record that explained the leases of a failed restart.
     if (mayHaveLostEvidence || world.records().wasSetBack(uuid)) {
-      doubts.addAll(Set.of(GuestReason.DISKS_USED, GuestReason.DISKS_CHANGING));
+      doubts.addAll(Set.of(GuestReason.DISKS_USED, GuestReason.DISKS_CHANGING, GuestReason.LOST_UNRECORDED));
     }
     if (stored().filter(it -> isSetBack(it.run().member())).isPresent()) {
       doubts.add(GuestReason.OVERDUE);
