@@ -58,6 +58,7 @@ class GuestMachineTest {
 
   private final Map<Member, Liveness> liveness = new HashMap<>();
   private final List<Offer> offers = new ArrayList<>();
+  private Optional<LeaseVersion> unfinished = Optional.empty();
   private List<Member> sharers = List.of();
   private Map<Long, Long> ballots = Map.of();
   private List<HolderNote> notes = List.of();
@@ -229,6 +230,17 @@ class GuestMachineTest {
     assertStaysDown(GuestReason.DISKS_USED);
   }
 
+  /** The next restart gets the version after that ballot, and is refused unless it expects that. */
+  @Test
+  void theUnfinishedBallotOfAFailedRestartIsCounted() {
+    record = record.attempted(record.leases(), List.of(), Optional.empty());
+    unfinished = Optional.of(held(DESTINATION, 6));
+    ballots = Map.of(DESTINATION.hostId(), 6L);
+    liveness.putAll(Map.of(KVM1, FENCED, DESTINATION, DEAD));
+    assertThat(decide().action()).isEqualTo(Action.RESTART);
+    assertThat(examine(0, hosts()).leases().untouched()).map(RecordedLease::lver).containsExactly(6L);
+  }
+
   // ---- migrations ----
 
   /** The source has marked its lease as shared, but has not freed the leader record. */
@@ -372,7 +384,7 @@ class GuestMachineTest {
       states.put(
           lease,
           new LeaseEvidence.Reading(
-              new WithBallot(leader, Optional.empty(), sharers, ballots), notes, LeaseEvidence.LaterUse.UNKNOWN));
+              new WithBallot(leader, unfinished, sharers, ballots), notes, LeaseEvidence.LaterUse.UNKNOWN));
     }
     return new Examination(
         nanos,

@@ -172,11 +172,6 @@ final class Mutants {
                 "if (isUntouched) {",
                 "if (isUntouched && !isStarters) {")
             .within(500)
-            .causing("stays-down"),
-        Mutant.of("guests: an unfinished ballot is not counted")
-            .patch("ha", "control.LeaseEvidence", "if (record.tried()) {", "if (false) {")
-            .from(1493)
-            .within(1000)
             .causing("stays-down"));
   }
 
