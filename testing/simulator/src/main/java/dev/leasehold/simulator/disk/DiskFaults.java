@@ -55,6 +55,8 @@ public final class DiskFaults {
   private final Map<Integer, Long> maxLeaseAge = new HashMap<>();
   private long maxAge = Long.MAX_VALUE;
   private long typicalLatency = 2 * MILLI;
+  private long slowRead;
+  private long slowWrite;
 
   /** Creates a healthy storage, whose random draws follow from the run's seed. */
   public DiskFaults(long seed) {
@@ -94,6 +96,21 @@ public final class DiskFaults {
   /** Sets the typical duration of one transfer, in nanoseconds. */
   public void typicalLatency(long nanos) {
     this.typicalLatency = nanos;
+  }
+
+  /**
+   * Makes the storage slow until further notice: each read and each write takes between 90% and
+   * 100% of these nanoseconds. Zero stands for the typical duration.
+   */
+  public void slowDown(long read, long write) {
+    this.slowRead = read;
+    this.slowWrite = write;
+  }
+
+  /** Chooses how long so many reads or writes in a row take; 0 unless they are slowed down. */
+  public long slowness(int count, boolean write) {
+    long longest = count * (write ? slowWrite : slowRead);
+    return longest == 0 ? 0 : slow.between(longest - longest / 10, longest);
   }
 
   /** Ensures that a host's transfers are never late. They fail or are slow instead. */
@@ -140,7 +157,7 @@ public final class DiskFaults {
       long max = exactLanes.contains(lane) ? timeout - quick : timeout + timeout / 2;
       return effect(slow.between(0, Math.min(max, 60 * SECOND)));
     }
-    return effect(quick);
+    return effect(Math.max(quick, slowness(1, write)));
   }
 
   /** Chooses at random whether and when a hung transfer completes, now that the hang is over. */

@@ -18,12 +18,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 
 /**
  * A {@link World} of two to four hosts that a seed drives. An administrator starts, stops,
  * migrates, backs up, redefines and forgets guests, and removes their lease files; the guests
  * change their firmware state, QEMU crashes, daemons are restarted, and hosts lose their power,
  * their storage, or stand still. Then all faults end, except that one host may stay dead.
+ *
+ * <p>With a negative seed, the storage is also slow from the first start of a guest to the end.
  */
 public final class FailoverRun implements World.Driver {
   private static final long MILLI = World.MILLI;
@@ -33,11 +36,15 @@ public final class FailoverRun implements World.Driver {
   /** Within this time every host has booted and joined, and has tried each lost guest again. */
   private static final int RECOVERY_SECONDS = 1200;
 
+  /** On slow storage, guests must run within so many io timeouts. */
+  private static final int SLOW_TIMEOUTS = 300;
+
   /** The real daemon polls twice a second, which would make a seed several times as expensive. */
   private static final Duration POLL = Duration.ofSeconds(2);
 
   private final Dice dice;
   private final Timing timing;
+  private final boolean isSlow;
   private final World world;
   private final Scheduler scheduler;
   private final List<FailoverHost> hosts;
@@ -59,6 +66,7 @@ public final class FailoverRun implements World.Driver {
 
   private FailoverRun(long seed, boolean isRecorded) {
     this.dice = Dice.named(seed, "failover");
+    this.isSlow = seed < 0;
     this.timing = new Timing(dice.pick(List.of(10, 20)), dice.pick(List.of(30, 60)));
     RestartPolicy restarts =
         new RestartPolicy(
@@ -105,9 +113,46 @@ public final class FailoverRun implements World.Driver {
     }
     hosts.forEach(FailoverHost::boot);
     pass(2 * timing.ioTimeout() + 5);
+    if (isSlow) {
+      slowDown();
+    }
     guests.forEach(
         guest -> dice.pick(hosts).daemon().ifPresent(daemon -> startByHand(daemon, guest)));
     pass(5);
+    if (isSlow) {
+      requireProgress();
+    }
+  }
+
+  /** Writes take 50% to 90% of the io timeout, and in half of the runs reads do so too. */
+  private void slowDown() {
+    long write = timing.io().toNanos() * dice.between(50, 91) / 100;
+    world.faults().slowDown(dice.chance(0.5) ? write : 0, write);
+  }
+
+  /**
+   * Slow storage is the only fault so far. So each start by hand succeeds at its first attempt, and
+   * only a lack of memory may keep a guest down after a crash or the death of its host.
+   */
+  private void requireProgress() {
+    Duration limit = timing.io().multipliedBy(SLOW_TIMEOUTS);
+    world.awaitProgress(limit, guest -> !guest.isRecordedAsRunning());
+    FailoverHost victim = dice.pick(hosts);
+    if (victim.hasWatchdog()) {
+      victim.traits().add(FailoverHost.Trait.STAYS_OFF);
+      victim.reset("power cut");
+    }
+    dice.pick(guests).running().ifPresent(qemu -> qemu.end(End.CRASHED));
+    world.awaitProgress(
+        limit, guest -> guest.isDown() && hasRoom(guest, host -> host.daemon().isPresent()));
+    victim.traits().remove(FailoverHost.Trait.STAYS_OFF);
+    victim.boot();
+  }
+
+  private boolean hasRoom(Vm guest, Predicate<FailoverHost> counts) {
+    return hosts.stream()
+        .filter(counts)
+        .anyMatch(host -> host.room() >= definitions.get(guest).memory());
   }
 
   private void suffer() {
@@ -309,7 +354,7 @@ public final class FailoverRun implements World.Driver {
     // A guest that is started wrongly would be started within this time.
     pass((int) timing.hostDead(0).toSeconds() + 100);
     for (int second = 0;
-        second < RECOVERY_SECONDS
+        second < RECOVERY_SECONDS + (isSlow ? SLOW_TIMEOUTS * timing.ioTimeout() : 0)
             && (missing().isPresent()
                 || guests.stream().anyMatch(it -> it.hostWithLeftover().isPresent()));
         second += 20) {
@@ -334,11 +379,7 @@ public final class FailoverRun implements World.Driver {
   }
 
   private Optional<String> excuse(Vm guest) {
-    boolean hasRoom =
-        hosts.stream()
-            .anyMatch(
-                host ->
-                    !host.isPermanentlyDead() && host.room() >= definitions.get(guest).memory());
+    boolean hasRoom = hasRoom(guest, host -> !host.isPermanentlyDead());
     return guest.excuse().or(() -> hasRoom ? Optional.empty() : Optional.of("no room"));
   }
 

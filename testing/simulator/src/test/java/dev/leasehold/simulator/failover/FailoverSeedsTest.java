@@ -14,7 +14,8 @@ import org.junit.jupiter.api.Test;
 /**
  * Plays simulated {@link FailoverRun}s. {@code -Dleasehold.simulate.failovers=N} sets how many, and
  * {@code -Dleasehold.simulate.failovers.from=SEED} the first seed. The timeline of the first seed
- * that fails is printed.
+ * that fails is printed. {@code -Dleasehold.simulate.failovers.slow=N} sets how many runs have slow
+ * storage; their seeds are negative.
  */
 @Slow
 class FailoverSeedsTest {
@@ -22,24 +23,11 @@ class FailoverSeedsTest {
   private static final int DEFAULT_SEEDS = 200;
   private static final int SEEDS =
       Integer.getInteger("leasehold.simulate.failovers", DEFAULT_SEEDS);
+  private static final int SLOW_SEEDS = Integer.getInteger("leasehold.simulate.failovers.slow", 30);
 
   @Test
   void everyGuestThatShouldRunDoesSoOnceAndNoneThatWasStopped() {
-    Map<String, Integer> counts = new TreeMap<>();
-    List<String> violations = new ArrayList<>();
-    for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
-      FailoverRun.Result result = FailoverRun.play(seed, false);
-      if (result.violation().isPresent()) {
-        if (violations.isEmpty()) {
-          FailoverRun.play(seed, true).timeline().forEach(FailoverSeedsTest::print);
-        }
-        violations.add("seed " + seed + ": " + result.violation().get());
-        System.out.println(violations.getLast());
-      }
-      result.counts().forEach((event, count) -> counts.merge(event, count, Integer::sum));
-    }
-    System.out.println(SEEDS + " clusters from seed " + FIRST + ": " + counts);
-    assertThat(violations).isEmpty();
+    Map<String, Integer> counts = play(FIRST, SEEDS);
     if (SEEDS >= DEFAULT_SEEDS) {
       assertThat(counts)
           .as("the seeds reach what they are meant to test")
@@ -66,6 +54,12 @@ class FailoverSeedsTest {
   }
 
   @Test
+  void guestsStartAndFailOverWhileTheStorageIsSlow() {
+    assertThat(play(-SLOW_SEEDS, SLOW_SEEDS))
+        .containsKeys("restart after a loss elsewhere", "restart after CRASHED at home");
+  }
+
+  @Test
   void aFailedStartDoesNotReleaseTheLeaseOfAnEarlierBoot() {
     assertThat(FailoverRun.play(2813, false).violation()).isEmpty();
   }
@@ -73,6 +67,26 @@ class FailoverSeedsTest {
   @Test
   void aSeedAlwaysPlaysTheSame() {
     assertThat(FailoverRun.play(FIRST, true)).isEqualTo(FailoverRun.play(FIRST, true));
+  }
+
+  /** Plays seeds that must have no violation, and returns how often each event has happened. */
+  private static Map<String, Integer> play(long first, int seeds) {
+    Map<String, Integer> counts = new TreeMap<>();
+    List<String> violations = new ArrayList<>();
+    for (long seed = first; seed < first + seeds; seed++) {
+      FailoverRun.Result result = FailoverRun.play(seed, false);
+      if (result.violation().isPresent()) {
+        if (violations.isEmpty()) {
+          FailoverRun.play(seed, true).timeline().forEach(FailoverSeedsTest::print);
+        }
+        violations.add("seed " + seed + ": " + result.violation().get());
+        System.out.println(violations.getLast());
+      }
+      result.counts().forEach((event, count) -> counts.merge(event, count, Integer::sum));
+    }
+    System.out.println(seeds + " clusters from seed " + first + ": " + counts);
+    assertThat(violations).isEmpty();
+    return counts;
   }
 
   private static void print(Trace.Line line) {

@@ -140,6 +140,13 @@ public final class Scenario implements World.Driver {
       case "wait" -> world.pass(Long.parseLong(rest.getFirst()) * World.SECOND);
       case "defined" -> rest.forEach(this::listDefinitions);
       case "check" -> check(rest);
+      case "storage" ->
+          world
+              .faults()
+              .slowDown(
+                  number(rest, "reads").orElse(0L) * World.SECOND,
+                  number(rest, "writes").orElse(0L) * World.SECOND);
+      case "await" -> awaitGuests(Long.parseLong(rest.getLast()));
       default -> {
         Stream.of(line.split("; ")).forEach(this::command);
         world.pass(AFTER_LINE);
@@ -260,6 +267,13 @@ public final class Scenario implements World.Driver {
                 });
       }
     }
+  }
+
+  /** Waits until all guests run. The log is dropped, because its order depends on each I/O. */
+  private void awaitGuests(long seconds) {
+    world.awaitProgress(
+        Duration.ofSeconds(seconds), guest -> guest.running().isEmpty());
+    heard.clear();
   }
 
   private void listDefinitions(String name) {

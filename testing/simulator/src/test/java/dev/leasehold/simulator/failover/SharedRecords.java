@@ -36,6 +36,9 @@ import java.util.function.UnaryOperator;
  * written, fail, or fail and take effect all the same.
  */
 final class SharedRecords implements GuestRecords {
+  /** The replacement of a file writes it, flushes it, renames it, and flushes its directory. */
+  private static final int WRITES_OF_RECORD = 4;
+
 
   /** The record that a write has replaced, which the caches of other hosts may still have. */
   private record Replaced(Optional<RecordWithArchive> before, FailoverHost writer, long at) {}
@@ -129,6 +132,14 @@ final class SharedRecords implements GuestRecords {
     return result.getFirst();
   }
 
+  /** On slow storage, waits for the further reads and writes that the real store makes. */
+  private void awaitIo(int reads, int writes) {
+    long nanos = world.faults().slowness(reads, false) + world.faults().slowness(writes, true);
+    if (nanos > 0) {
+      world.scheduler().waitUntil(world.scheduler().now() + nanos);
+    }
+  }
+
   private <T> T callWithKey(Supplier<T> effect) throws IOException {
     List<String> _ = keyIds();
     return call(effect);
@@ -147,6 +158,7 @@ final class SharedRecords implements GuestRecords {
     long now = world.scheduler().now();
     if (now >= listedUntil) {
       listedUntil = now + staleFor; // before the listing, so that a change during it is not lost
+      List<GuestRecord> before = listed;
       try {
         listed =
             callWithKey(
@@ -159,6 +171,7 @@ final class SharedRecords implements GuestRecords {
         listedUntil = 0;
         throw e;
       }
+      awaitIo(1 + (int) listed.stream().filter(it -> !before.contains(it)).count(), 0);
     }
     return listed;
   }
@@ -204,6 +217,7 @@ final class SharedRecords implements GuestRecords {
     if (delay > 0) {
       world.scheduler().waitUntil(world.scheduler().now() + delay);
     }
+    awaitIo(0, WRITES_OF_RECORD - 1);
     listedUntil = 0;
     boolean _ =
         callWithKey(
@@ -221,6 +235,7 @@ final class SharedRecords implements GuestRecords {
               return true;
             });
     seen.put(record.uuid(), Optional.of(record));
+    awaitIo(1, 1);
     listedUntil = 0;
   }
 

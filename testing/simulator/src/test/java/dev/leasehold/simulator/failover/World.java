@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.function.Predicate;
 
 /**
  * One simulated cluster with high availability. Its hosts run the real engine and the real
@@ -120,6 +121,17 @@ final class World implements AutoCloseable {
   void pass(long nanos) {
     if (scheduler.violation().isEmpty()) {
       scheduler.run(scheduler.now() + nanos, Long.MAX_VALUE);
+    }
+  }
+
+  /** Lets time pass until no guest is awaited. Beyond the limit, that is a violation. */
+  void awaitProgress(Duration limit, Predicate<Vm> isAwaited) {
+    long end = scheduler.now() + limit.toNanos();
+    while (guests.stream().anyMatch(isAwaited) && scheduler.violation().isEmpty()) {
+      if (scheduler.now() >= end) {
+        scheduler.fail("stalls", guests.stream().filter(isAwaited).toList() + " should run by now");
+      }
+      pass(SECOND);
     }
   }
 
