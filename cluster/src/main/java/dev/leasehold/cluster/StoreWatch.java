@@ -75,6 +75,14 @@ public final class StoreWatch {
         || manager.lockspaces().find(lockspace).flatMap(LockspaceView::lastResult).isPresent();
   }
 
+  /**
+   * Extends a time limit by what a series of reads or writes takes on the store now. Storage that
+   * does not answer at all extends nothing. Does not block.
+   */
+  public Duration extended(Duration limit, int transfers) {
+    return limit.plus(manager.lockspaces().latency(lockspace).multipliedBy(transfers));
+  }
+
   /** Returns the leases that the processes of this host hold or wait for. Does not block. */
   public List<LeaseSnapshot> ownLeases() {
     return manager.leases().snapshot().leases();

@@ -85,7 +85,7 @@ final class FailoverOutlook {
     this.watch = watch;
     this.checker =
         new GuestChecker(
-            new LocalCheck(config, store, machine, libvirt, context.clock()::bootNanos));
+            new LocalCheck(config, store, watch, machine, libvirt, context.clock()::bootNanos));
     this.arrivals = new DrainArrivals(machine);
     this.roundDue = context.clock().bootNanos();
     this.forecastDue = roundDue;

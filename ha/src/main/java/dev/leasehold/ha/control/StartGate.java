@@ -33,6 +33,9 @@ public final class StartGate {
   /** How long a start waits for another host to record the guest's newest firmware state. */
   private static final Duration FIRMWARE_WAIT = Duration.ofSeconds(10);
 
+  /** On slow storage, a start waits for so many further reads and writes of that host. */
+  private static final int FIRMWARE_TRANSFERS = 20;
+
   private static final Duration FIRMWARE_POLL = Duration.ofMillis(250);
 
   private final Ports ports;
@@ -293,7 +296,8 @@ public final class StartGate {
           return;
         }
         case FirmwareRules.Refusal refusal -> {
-          if (!refusal.mayPass() || ports.nanos() - begun >= FIRMWARE_WAIT.toNanos()) {
+          Duration limit = ports.cluster().extended(FIRMWARE_WAIT, FIRMWARE_TRANSFERS);
+          if (!refusal.mayPass() || ports.nanos() - begun >= limit.toNanos()) {
             throw LeaseFailure.unavailable(refusal.message());
           }
           ports.tasks().sleep(FIRMWARE_POLL);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.host;
 
+import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.ha.host.GuestChecker.Examination;
 import dev.leasehold.ha.record.FailoverObstacle;
@@ -28,7 +29,11 @@ import java.util.stream.Collectors;
 public final class LocalCheck implements GuestChecker.CheckPort {
   private static final Duration EXAMINATION = Duration.ofSeconds(10);
 
+  /** If the lease store is slow, the disks probably are too. An examination makes many requests. */
+  private static final int REQUESTS = 20;
+
   private final GuestStore store;
+  private final StoreWatch watch;
   private final String machine;
   private final Path leases;
   private final LongSupplier nanos;
@@ -40,10 +45,12 @@ public final class LocalCheck implements GuestChecker.CheckPort {
   public LocalCheck(
       LeaseholdConfig config,
       GuestStore store,
+      StoreWatch watch,
       String machine,
       Capabilities libvirt,
       LongSupplier nanos) {
     this.store = store;
+    this.watch = watch;
     this.machine = machine;
     this.leases = Path.of(config.diskLeaseDir());
     this.nanos = nanos;
@@ -65,12 +72,16 @@ public final class LocalCheck implements GuestChecker.CheckPort {
     try {
       return guest.record().run().machine().equals(machine)
           ? ofOwnGuest(guest)
-          : examinations.run(() -> mountsOf(guest.record()), EXAMINATION, () -> onStorage(guest));
+          : examinations.run(() -> mountsOf(guest.record()), limit(), () -> onStorage(guest));
     } catch (IOException | RuntimeException e) {
       StartVerdict failed =
           StartVerdict.on(guest.record(), Optional.of(FailoverObstacle.of(Reason.of(e))));
       return _ -> failed;
     }
+  }
+
+  private Duration limit() {
+    return watch.extended(EXAMINATION, REQUESTS);
   }
 
   private Examination ofOwnGuest(RecordWithArchive guest) throws IOException {
@@ -94,7 +105,7 @@ public final class LocalCheck implements GuestChecker.CheckPort {
     try {
       return examinations.run(
           () -> mountsOf(guest),
-          EXAMINATION,
+          limit(),
           () -> paths.stream().map(it -> SymbolicLinks.withoutLinks(it).toString()).toList());
     } catch (IOException e) {
       return paths;

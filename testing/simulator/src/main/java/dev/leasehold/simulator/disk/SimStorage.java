@@ -22,6 +22,9 @@ public final class SimStorage implements Storage {
 
   private static final int ENOENT = 2;
 
+  /** On NFS, a new file needs about so many writes besides the link that gives it its name. */
+  private static final int WRITES_OF_CREATION = 7;
+
   private final SimDisk disk;
   private final SimContext context;
 
@@ -51,6 +54,12 @@ public final class SimStorage implements Storage {
 
   @Override
   public Publication publish(String path, NewFile content, Duration timeout) {
+    long preparation = disk.faults.slowness(WRITES_OF_CREATION, true);
+    if (preparation > 0) {
+      // As on Linux, the timeout applies to each of those writes, and not to their sum.
+      context.enter();
+      context.scheduler().waitUntil(context.scheduler().now() + preparation);
+    }
     Optional<SimFile> made = Optional.of(fill(path, content));
     Publish publish = new Publish(path, made.get());
     TransferOutcome fate = disk.faults.plan(context.lane(), timeout.toNanos(), true);

@@ -115,6 +115,18 @@ final class Mutants {
                 "isRecordedVersion")
             .inScenario("failover/a-guest-is-stopped-just-before-the-power-fails.txt")
             .causing("was-stopped"),
+        Mutant.of("slow storage: all writes of a new lease file share one deadline")
+            .patch(
+                "simulator",
+                "disk.SimStorage",
+                "if (preparation > 0) {",
+                "if (preparation > timeout.toNanos()) { return Publication.Unknown.ended();")
+            .inScenario("slow-storage/ten-guests-fail-over.txt")
+            .causing("stalls"),
+        Mutant.of("slow storage: all reads of a snapshot share one deadline")
+            .patch("ha", "control.ClusterReader", "isUndoubted ? STALE_IF_SLOW : STALE", "STALE")
+            .inScenario("slow-storage/two-hosts-compete-while-reads-are-slow-too.txt")
+            .causing("stalls"),
         Mutant.of("guests: restarts are not counted")
             .patch("ha", "placement.Veto", "< GuestRecord.MAX_RESTARTS", "< Integer.MAX_VALUE")
             .inScenario("crashes/a-guest-crashes-too-often.txt")
