@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.demo;
 
+import java.util.function.BooleanSupplier;
 import dev.leasehold.ha.control.FirmwareChoice;
 import dev.leasehold.ha.control.FirmwareFiles;
 import dev.leasehold.ha.control.GuestNote;
@@ -49,7 +50,7 @@ record DemoLibvirt(DemoLibvirt.Starter starter)
   }
 
   @Override
-  public void run() throws LibvirtException {
+  public void run(BooleanSupplier isWaitingForStorage) throws LibvirtException {
     starter.start();
   }
 

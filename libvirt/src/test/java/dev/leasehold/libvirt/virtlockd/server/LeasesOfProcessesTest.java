@@ -388,7 +388,7 @@ class LeasesOfProcessesTest {
     return destination;
   }
 
-  private static void switchOver(Qemu source, String disk) throws IOException {
+  private static void switchOver(Qemu source, String disk) throws Exception {
     source.is(SENDING, disk).release(disk);
     source.is(SWITCHING_OVER, disk);
     eventually("false", () -> String.valueOf(source.holds(disk).equals(EXCLUSIVE)));

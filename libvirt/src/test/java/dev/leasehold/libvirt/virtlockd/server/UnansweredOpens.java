@@ -16,7 +16,7 @@ record UnansweredOpens(Storage real, AtomicReference<Predicate<String>> chosen) 
 
   private String answered(String path) throws StorageException {
     if (chosen.get().test(path)) {
-      throw new StorageException(StorageException.TIMED_OUT, path + " gives no answer");
+      throw new StorageException(StorageException.TIMED_OUT, path, "gives no answer");
     }
     return path;
   }
