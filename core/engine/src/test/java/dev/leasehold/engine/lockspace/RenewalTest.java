@@ -72,6 +72,25 @@ class RenewalTest {
   }
 
   @Test
+  void theLatencyIsKnownOnlyWhileRenewalsSucceed() {
+    Lab.run(
+        lab -> {
+          TestHost host = lab.host("a");
+          host.join(1, 10);
+          lab.storage.always(Lab.writes("a"), new Fault.Slow(Duration.ofSeconds(9)));
+          lab.sleep(10);
+          for (int second = 0; second < 60; second++) {
+            lab.sleep(1);
+            assertThat(host.lockspaces.latency(Lab.NAME)).hasSeconds(9);
+          }
+          lab.storage.always(Lab.areaReads("a"), Fault.EIO);
+          lab.sleep(47);
+          assertThat(host.heard("lost")).isEmpty();
+          assertThat(host.lockspaces.latency(Lab.NAME)).isZero();
+        });
+  }
+
+  @Test
   void countsTimeoutsApartAndUsesALateRead() {
     Lab.run(
         lab -> {
