@@ -103,6 +103,9 @@ class RestartsRuns {
         home.until(
             "sanlock client status | grep -c '^r ' | grep -x 2"); // the guest's, the client's
       }
+      assertThat(home.ok("systemctl show -p ControlGroup -p CPUWeight leasehold"))
+          .as("a sibling of machine.slice, whose weight is 100")
+          .contains("ControlGroup=/leasehold.service", "CPUWeight=1000");
       stopsAreCancelled(home);
       String daemon = home.ok("systemctl show -p MainPID leasehold");
       away.ok("leasehold settings restart_first web1");

@@ -7,6 +7,7 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
 
@@ -19,6 +20,9 @@ import java.util.Optional;
 public record ConfFile(String name, List<Setting> settings) {
   /** The size of the largest file that libvirt reads, in bytes. */
   private static final long MAX_BYTES = 10L << 20;
+
+  private static final ParsedFiles<Optional<ConfFile>> FILES =
+      new ParsedFiles<>(InstantSource.system());
 
   /**
    * One assignment.
@@ -72,6 +76,10 @@ public record ConfFile(String name, List<Setting> settings) {
    * @throws ConfException if it cannot be read or parsed
    */
   public static Optional<ConfFile> read(Path file) throws ConfException {
+    return FILES.read(file, ConfFile::readAnew);
+  }
+
+  private static Optional<ConfFile> readAnew(Path file) throws ConfException {
     String name = file.toString();
     try {
       if (Files.exists(file) && Files.size(file) > MAX_BYTES) {

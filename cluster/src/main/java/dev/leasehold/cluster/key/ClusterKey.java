@@ -2,6 +2,7 @@
 package dev.leasehold.cluster.key;
 
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.ParsedFiles;
 import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.linux.Account;
@@ -18,6 +19,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -60,6 +62,7 @@ public final class ClusterKey {
   private static final Pattern SECRET = Pattern.compile("[0-9a-f]{64}");
   private static final HexFormat HEX = HexFormat.of();
   private static final SecureRandom RANDOM = new SecureRandom();
+  private static final ParsedFiles<ClusterKey> FILES = new ParsedFiles<>(InstantSource.system());
 
   /** The keys of this host, the newest first. */
   private final List<SecretKeySpec> keys;
@@ -144,6 +147,10 @@ public final class ClusterKey {
    * @throws ClusterKeyException if the file is missing or damaged, or if other users can use it
    */
   public static ClusterKey read(Path file) throws ClusterKeyException {
+    return FILES.read(file, ClusterKey::readAnew);
+  }
+
+  private static ClusterKey readAnew(Path file) throws ClusterKeyException {
     byte[] text;
     Set<PosixFilePermission> permissions;
     int owner;

@@ -10,6 +10,7 @@ import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.daemon.service.DaemonContext;
+import dev.leasehold.ha.control.ClusterSnapshot;
 import dev.leasehold.ha.host.DrainArrivals;
 import dev.leasehold.ha.host.GuestChecker;
 import dev.leasehold.ha.host.LocalCheck;
@@ -39,22 +40,18 @@ import java.util.Optional;
  * for a mount or for libvirt. The other methods never block.
  */
 final class FailoverOutlook {
-  private static final Duration ROUND = Duration.ofSeconds(1);
-
   /** How often the forecast is made in a small cluster. */
   private static final Duration FORECAST = Duration.ofSeconds(2);
 
   private static final Duration DISK_CHECK = Duration.ofSeconds(20);
 
   private final DaemonContext context;
-  private final LeaseholdConfig config;
   private final GuestStore store;
   private final Records hostRecords;
   private final StoreWatch watch;
   private final GuestChecker checker;
   private final DrainArrivals arrivals;
   private final FailoverWarnings warnings = new FailoverWarnings();
-  private long roundDue;
   private long forecastDue;
   private long expiryDue;
   private long diskCheckDue;
@@ -79,7 +76,6 @@ final class FailoverOutlook {
       String machine,
       Capabilities libvirt) {
     this.context = context;
-    this.config = config;
     this.store = store;
     this.hostRecords = hostRecords;
     this.watch = watch;
@@ -87,10 +83,9 @@ final class FailoverOutlook {
         new GuestChecker(
             new LocalCheck(config, store, watch, machine, libvirt, context.clock()::bootNanos));
     this.arrivals = new DrainArrivals(machine);
-    this.roundDue = context.clock().bootNanos();
-    this.forecastDue = roundDue;
-    this.expiryDue = roundDue;
-    this.diskCheckDue = roundDue;
+    this.forecastDue = context.clock().bootNanos();
+    this.expiryDue = forecastDue;
+    this.diskCheckDue = forecastDue;
   }
 
   /**
@@ -118,13 +113,13 @@ final class FailoverOutlook {
     return policies.equals(current);
   }
 
-  /** Does the work that is due. */
-  void update() throws IOException {
+  /**
+   * Does the work that is due.
+   *
+   * @param cluster the last snapshot of the controllers, which spares this check its own polling
+   */
+  void update(Optional<ClusterSnapshot> cluster) throws IOException {
     long now = context.clock().bootNanos();
-    if (now - roundDue < 0) {
-      return;
-    }
-    roundDue = now + ROUND.toNanos();
     if (now - diskCheckDue >= 0) {
       diskCheckDue = now + DISK_CHECK.toNanos();
       diskFault = SystemDisk.obstacle(context.environment().stateDirectory());
@@ -137,28 +132,38 @@ final class FailoverOutlook {
       problems = List.of();
       return;
     }
-    List<GuestRecord> records = store.records();
-    verdicts =
-        checker.round(records).withActivations(arrivals.answer(store.policies().values(), records));
-    if (now - forecastDue >= 0) {
-      Optional<MembershipView> hosts = watch.membership();
-      if (hosts.isPresent()) {
-        forecast(hosts.get());
-      }
+    if (cluster.isEmpty()
+        || cluster.get().keys().isEmpty()
+        || !watch.member().equals(Optional.of(cluster.get().hosts().me()))) {
+      // A host that has just joined has no snapshot before it has read the other hosts' heartbeats.
+      check(store.records(), store.policies());
+      return;
+    }
+    check(cluster.get().facts().records(), cluster.get().facts().policies());
+    if (cluster.get().readAt() - forecastDue >= 0) {
+      forecast(cluster.get());
     }
   }
 
-  private void forecast(MembershipView hosts) throws IOException {
+  private void check(List<GuestRecord> records, Map<String, Policy> current) throws IOException {
+    verdicts = checker.round(records).withActivations(arrivals.answer(current.values(), records));
+  }
+
+  private void forecast(ClusterSnapshot cluster) throws IOException {
+    MembershipView hosts = cluster.hosts();
+    FailoverFacts read = cluster.facts();
+    Duration interval = PollInterval.of(FORECAST, read.records().size());
     FailoverFacts facts =
         new FailoverFacts(
-            store.records(),
-            store.offers(),
-            store.policies(),
+            read.records(),
+            // In a large cluster, a snapshot's offers may be older than the warnings' grace period.
+            interval.equals(FORECAST) ? read.offers() : store.offers(),
+            read.policies(),
             host -> hosts.liveness(host).isLive(),
-            config.restarts()::rank,
-            context.clock().wallTime());
-    long now = context.clock().bootNanos();
-    forecastDue = now + PollInterval.of(FORECAST, facts.records().size()).toNanos();
+            read.rank(),
+            read.now());
+    long now = cluster.readAt();
+    forecastDue = now + interval.toNanos();
     List<Problem> found = new ArrayList<>();
     List<Member> others =
         hosts.all().keySet().stream()

@@ -35,8 +35,10 @@ import dev.leasehold.ha.host.HostFitness;
 import dev.leasehold.ha.host.HostOffers;
 import dev.leasehold.ha.host.LocalGuests;
 import dev.leasehold.ha.host.ThisMachine;
+import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.check.LockSocket;
 import dev.leasehold.libvirt.leases.DiskLeases;
@@ -75,6 +77,9 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
+  /** How often the failover check and this host's offer are updated while no record changes. */
+  private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
+
   /** The pause between two polls on a host without HA, while no guest waits for a start. */
   private static final Duration IDLE_INTERVAL = Duration.ofSeconds(2);
 
@@ -94,6 +99,8 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   private final HostFitness fitness;
   private final DaemonSite site;
   private final Tasks.Signal readWanted;
+  private final Tasks.Signal checkWanted;
+  private final Tasks.Signal offerWanted;
 
   /** The fault that keeps a thread from its work, by the name of the thread. */
   private final Map<String, Problem> faults = new ConcurrentHashMap<>();
@@ -128,6 +135,8 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
         new HostFitness(
             () -> LockSocket.unasked(config), libvirt.watch(), context.clock()::bootNanos);
     this.readWanted = context.tasks().newSignal();
+    this.checkWanted = context.tasks().newSignal();
+    this.offerWanted = context.tasks().newSignal();
     this.site = new DaemonSite(context, config, fitness, cluster.cluster());
   }
 
@@ -227,9 +236,10 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
     overview = Optional.of(shown);
     if (hasHa) {
       fitness.update(scheduler::mayLibvirtBeAutostarting, guests::isHostShuttingDown);
-      repeat("check", () -> check(outlook.orElseThrow()), context.tasks().newSignal());
+      repeat("check", CHECK_INTERVAL, () -> check(outlook.orElseThrow(), scheduler), checkWanted);
       repeat(
           "offers",
+          CHECK_INTERVAL,
           () -> {
             if (!retired) {
               FailoverOutlook checked = outlook.orElseThrow();
@@ -237,17 +247,24 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
               shown.take(offers.orElseThrow().survey(), store.orElseThrow());
             }
           },
-          context.tasks().newSignal());
+          offerWanted);
     }
     repeat(
         "cluster",
+        POLL_INTERVAL,
         () -> {
+          Optional<FailoverFacts> before = scheduler.lastSnapshot().map(ClusterSnapshot::facts);
           scheduler.readCluster();
+          scheduler
+              .lastSnapshot()
+              .filter(now -> before.filter(now.facts()::hasSameGuestsAndPolicies).isEmpty())
+              .ifPresent(_ -> checkWanted.raise());
           shown.reportUnresponsiveHosts();
         },
         readWanted);
     repeat(
         "guests",
+        POLL_INTERVAL,
         () -> {
           scheduler.round();
           if (hasHa) {
@@ -320,10 +337,14 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
         Thread.ofPlatform().daemon().name("leasehold-guest").factory());
   }
 
-  private void check(FailoverOutlook outlook) throws IOException {
+  private void check(FailoverOutlook outlook, GuestScheduler scheduler) throws IOException {
     try {
       if (!retired) {
-        outlook.update();
+        Verdicts before = outlook.verdicts();
+        outlook.update(scheduler.lastSnapshot());
+        if (!outlook.verdicts().equals(before)) {
+          offerWanted.raise();
+        }
       }
     } catch (ClusterKeyException e) {
       // The thread that writes the offers reports a fault of the key.
@@ -336,9 +357,9 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   }
 
   /**
-   * Runs a step on a thread of its own twice a second, and also whenever {@code hurry} is raised.
+   * Runs a step on a thread of its own once in each period, and also whenever {@code hurry} is raised.
    */
-  private void repeat(String name, Step step, Tasks.Signal hurry) {
+  private void repeat(String name, Duration period, Step step, Tasks.Signal hurry) {
     Threads.start(
         "leasehold-" + name,
         () -> {
@@ -355,7 +376,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
             boolean isBusy =
                 config.restarts().isOn()
                     || controllers.filter(it -> it.scheduler().isAnyWaiting()).isPresent();
-            Duration interval = isBusy ? POLL_INTERVAL : IDLE_INTERVAL;
+            Duration interval = isBusy ? period : IDLE_INTERVAL;
             // Each thread waits until the next multiple of the interval, so that one wake-up of the
             // daemon serves all of them.
             if (hurry.await(

@@ -33,20 +33,14 @@ import java.util.function.Consumer;
  * hangs delays no answer. Thread-safe.
  */
 public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
-  /**
-   * The interval of the polls. It is short, because a daemon that is restarted during an outage
-   * must answer again soon.
-   */
-  private static final long POLL_MILLIS = 250;
-
-  /** The key is read once in this many polls. */
-  private static final int POLLS_FOR_A_READ = 8;
+  /** How often the key is read, and a socket that has failed is opened again. */
+  private static final long POLL_MILLIS = 2000;
 
   /**
    * The addresses are read once in this many polls; reading them is slow on a host with a network
    * interface for each guest.
    */
-  private static final int POLLS_FOR_ADDRESSES = 120;
+  private static final int POLLS_FOR_ADDRESSES = 15;
 
   /**
    * The rate limit, so that a flood cannot starve the renewals. A flood then acts like a lost
@@ -106,10 +100,8 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
         "leasehold-witness-socket",
         () -> {
           for (long poll = 0; !closed; poll++) {
-            if (poll % POLLS_FOR_A_READ == 0 || (channel.isEmpty() && fault.isEmpty())) {
-              maintain(receiver, poll % POLLS_FOR_ADDRESSES == 0);
-              warnOnce(fault().filter(_ -> isNeeded.getAsBoolean()));
-            }
+            maintain(receiver, poll % POLLS_FOR_ADDRESSES == 0);
+            warnOnce(fault().filter(_ -> isNeeded.getAsBoolean()));
             Threads.sleep(POLL_MILLIS);
           }
           shut();
@@ -186,7 +178,7 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
       while (open.isOpen()) {
         SocketAddress from = open.receive(buffer.clear());
         if (from == null) {
-          int _ = selector.select(_ -> {}, POLL_MILLIS * POLLS_FOR_A_READ);
+          int _ = selector.select(_ -> {}, POLL_MILLIS);
         } else {
           pace.await();
           answer(Arrays.copyOf(buffer.array(), buffer.position()), from, receiver);

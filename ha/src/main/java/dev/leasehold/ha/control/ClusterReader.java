@@ -6,8 +6,8 @@ import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecords.RecordsAndPolicies;
 import dev.leasehold.ha.record.GuestStore.Offer;
-import dev.leasehold.ha.record.Policy;
 import dev.leasehold.ha.record.PollInterval;
 import dev.leasehold.lease.Member;
 import java.io.IOException;
@@ -122,8 +122,11 @@ final class ClusterReader {
       return false;
     }
     List<String> keys = keys();
-    List<GuestRecord> records = keys.isEmpty() ? List.of() : ports.store().records();
-    Map<String, Policy> policies = keys.isEmpty() ? Map.of() : ports.store().policies();
+    RecordsAndPolicies stored =
+        keys.isEmpty()
+            ? new RecordsAndPolicies(List.of(), Map.of())
+            : ports.store().recordsAndPolicies();
+    List<GuestRecord> records = stored.records();
     // Finding the offers means listing all records, so a large cluster does that less often.
     Duration offersAge = isUrgent ? ROUTINE : PollInterval.of(ROUTINE, records.size());
     List<Offer> offers = same.map(it -> it.facts().offers()).orElse(List.of());
@@ -140,7 +143,7 @@ final class ClusterReader {
         new FailoverFacts(
             records,
             offers,
-            policies,
+            stored.policies(),
             member -> !hosts.get().liveness(member).isGone(),
             ports.settings().restarts()::rank,
             ports.clock().wallTime());

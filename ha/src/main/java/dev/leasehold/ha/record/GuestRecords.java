@@ -26,6 +26,14 @@ public interface GuestRecords {
   /** Returns the policies that were ever changed, by the machine id or the UUID of the guest. */
   Map<String, Policy> policies() throws IOException;
 
+  /** The results of {@link GuestRecords#records} and {@link GuestRecords#policies}. */
+  record RecordsAndPolicies(List<GuestRecord> records, Map<String, Policy> policies) {}
+
+  /** Returns the records and the policies, for which the real storage is polled only once. */
+  default RecordsAndPolicies recordsAndPolicies() throws IOException {
+    return new RecordsAndPolicies(records(), policies());
+  }
+
   /** Returns the offers of all hosts that have ever made one. */
   List<Offer> offers() throws IOException;
 

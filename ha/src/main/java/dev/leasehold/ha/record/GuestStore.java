@@ -214,11 +214,16 @@ public final class GuestStore implements GuestRecords {
 
   @Override
   public List<GuestRecord> records() throws IOException {
-    return guests().values();
+    return guests(listing.current()).values();
   }
 
-  private Contents<GuestRecord> guests() throws IOException {
+  @Override
+  public RecordsAndPolicies recordsAndPolicies() throws IOException {
     Listed listed = listing.current();
+    return new RecordsAndPolicies(guests(listed).values(), policiesIn(listed));
+  }
+
+  private Contents<GuestRecord> guests(Listed listed) throws IOException {
     return all(guestCache, listed.number(), () -> guestStamps(listed.stamps()), this::readRecord);
   }
 
@@ -255,7 +260,7 @@ public final class GuestStore implements GuestRecords {
             refused.add(new RefusedFile(directory.describe(name), cause));
           }
         };
-    Contents<GuestRecord> guests = guests();
+    Contents<GuestRecord> guests = guests(listing.current());
     Contents<Offer> offers = hosts();
     guests.refused().forEach(note);
     offers.refused().forEach(note);
@@ -269,7 +274,7 @@ public final class GuestStore implements GuestRecords {
 
   private List<String> keptPolicies() throws IOException {
     List<String> messages = new ArrayList<>();
-    for (Map.Entry<String, String> file : storedPolicies().refused().entrySet()) {
+    for (Map.Entry<String, String> file : storedPolicies(listing.current()).refused().entrySet()) {
       String name = file.getKey();
       if (messages.size() < MAX_REFUSED
           && lastSeen(name).filter(it -> !it.isUsualAt(Instant.now())).isPresent()) {
@@ -664,7 +669,11 @@ public final class GuestStore implements GuestRecords {
 
   @Override
   public Map<String, Policy> policies() throws IOException {
-    Contents<Policy> stored = storedPolicies();
+    return policiesIn(listing.current());
+  }
+
+  private Map<String, Policy> policiesIn(Listed listed) throws IOException {
+    Contents<Policy> stored = storedPolicies(listed);
     Map<String, Policy> policies = new HashMap<>();
     stored.byName().forEach((name, it) -> policies.put(name.substring(POLICY.length()), it));
     for (String name : stored.refused().keySet()) {
@@ -673,8 +682,7 @@ public final class GuestStore implements GuestRecords {
     return policies;
   }
 
-  private Contents<Policy> storedPolicies() throws IOException {
-    Listed listed = listing.current();
+  private Contents<Policy> storedPolicies(Listed listed) throws IOException {
     return all(policyCache, listed.number(), () -> policyStamps(listed), policyRecords::read);
   }
 

@@ -210,6 +210,9 @@ class GuestStoreTest {
     assertThat(store.records()).contains(WEB.forgotten());
     other.change("m1", policy -> policy.withDrained(true));
     assertThat(store.policies()).isEqualTo(Map.of("m1", Policy.DEFAULT.withDrained(true)));
+    other.change("m1", policy -> policy.withDrained(false));
+    assertThat(store.recordsAndPolicies())
+        .isEqualTo(new GuestRecords.RecordsAndPolicies(other.records(), other.policies()));
     offer(other, "m2");
     assertThat(store.offers()).hasSize(1);
     other.remove(WEB.uuid());
