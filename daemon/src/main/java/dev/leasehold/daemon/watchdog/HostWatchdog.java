@@ -536,6 +536,7 @@ public final class HostWatchdog implements Watchdog {
     }
     return now.device()
         .path()
+        .filter(path -> !path.equals(settings.device())) // This spares the search for candidates.
         .filter(path -> !ports.devices().candidates(settings.device()).contains(path))
         .map(path -> Map.entry(Key.WATCHDOG_DEVICE, path));
   }

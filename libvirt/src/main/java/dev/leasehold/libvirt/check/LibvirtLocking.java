@@ -105,9 +105,6 @@ record LibvirtLocking(Path etc, Path root) {
    * @param requiresLease Leasehold's {@code require_lease_for_disks}
    */
   Optional<Problem> fault(boolean autoDiskLeases, boolean requiresLease) {
-    if (!hasQemuDriver()) {
-      return Optional.empty();
-    }
     return read(QEMU_CONF)
         .map(qemu -> qemu.text("lock_manager").orElse(""))
         .flatMap(
@@ -118,7 +115,8 @@ record LibvirtLocking(Path etc, Path root) {
                   default -> Optional.of(noLockManager(manager));
                 })
         .or(() -> withoutLockDriver("libvirtd"))
-        .or(() -> withoutLockDriver("virtqemud"));
+        .or(() -> withoutLockDriver("virtqemud"))
+        .filter(_ -> hasQemuDriver()); // This comes last, because it lists a directory.
   }
 
   private static Problem noLockManager(String manager) {
