@@ -173,7 +173,7 @@ final class HeldLeases {
   }
 
   /**
-   * Acquires all of these leases or none.
+   * Acquires all of these leases or none. Only the shares that a migration has offered are kept after a refusal, because their source may have left them by then.
    *
    * @param sameGuest for how long to try again while another process of this guest has one of them
    * @return why they were refused, if they were
@@ -190,7 +190,7 @@ final class HeldLeases {
         first.isPresent()
             ? acquireAfter(first.get(), requests, options, sameGuest)
             : acquireTogether(requests, options, sameGuest);
-    if (refusal.isPresent()) {
+    if (refusal.isPresent() && !options.choices().contains(Choice.OFFERED)) {
       release(fresh.stream().filter(lease -> mode(lease).isPresent()).toList());
     }
     return refusal;
