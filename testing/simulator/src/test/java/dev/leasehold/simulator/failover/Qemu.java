@@ -28,6 +28,7 @@ final class Qemu {
   private boolean isInBlockJob;
   private boolean isRecorded;
   private boolean hasStartedUnrecorded;
+  private boolean hasMigrated;
   private boolean wasToldToStop;
   private End end = End.NONE;
   private Optional<Map<FirmwareKind, HostFiles.FirmwareFile>> inMemoryOnly = Optional.empty();
@@ -149,6 +150,11 @@ final class Qemu {
     return hasStartedUnrecorded;
   }
 
+  /** Whether the guest has migrated into this process, and the storage has no record of that. */
+  boolean hasArrivedUnrecorded() {
+    return hasMigrated && guest().stored().filter(this::isOf).isEmpty();
+  }
+
   /** The firmware state that a migration has brought, until the CPUs start here. */
   Optional<Map<FirmwareKind, HostFiles.FirmwareFile>> inMemoryOnly() {
     return inMemoryOnly;
@@ -162,8 +168,9 @@ final class Qemu {
   }
 
   void startCpus(Vm.Start how) {
+    hasMigrated = how == Vm.Start.MIGRATION;
     hasStartedUnrecorded =
-        guest().stored().filter(this::isOf).isEmpty()
+        !hasMigrated && guest().stored().filter(this::isOf).isEmpty()
             && (leases.isEmpty() || guest().stored().flatMap(it -> it.guest().unfit()).isPresent());
     inMemoryOnly = Optional.empty();
     phase = Phase.STARTING;

@@ -397,6 +397,8 @@ public final class Scenario implements World.Driver {
       case "migrate" -> {
         FailoverHost target = host(operands.get(1));
         Qemu source = running.get();
+        SimLibvirt.MigrationStep last =
+            SimLibvirt.MigrationStep.valueOf(value(operands, "until").orElse("end").toUpperCase(Locale.ROOT));
         await(
             target,
             () ->
@@ -404,7 +406,7 @@ public final class Scenario implements World.Driver {
                     .daemon()
                     .orElseThrow()
                     .libvirt()
-                    .receive(source, operands.contains("--persistent")));
+                    .receive(source, operands.contains("--persistent"), last));
       }
       default -> throw new IllegalArgumentException("virsh cannot: " + command);
     }

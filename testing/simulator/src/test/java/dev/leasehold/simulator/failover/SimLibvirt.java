@@ -2,6 +2,7 @@
 package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.engine.Leases;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.Lifetime;
@@ -10,6 +11,7 @@ import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.engine.resource.CreatePolicy;
 import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.ha.control.GuestProcess;
 import dev.leasehold.ha.control.GuestStarts;
 import dev.leasehold.ha.control.LocalProcesses;
@@ -91,6 +93,19 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     DELAYS_STARTS
   }
 
+  /** The steps of a migration after which a scenario can have it stand still. */
+  enum MigrationStep {
+    /** The source shares its leases. */
+    OFFER,
+    /** The destination shares them too, runs the guest, and waits for the source's share to end. */
+    SHARE,
+    /** The source's process has ended. */
+    EXIT,
+    /** The destination has the first disk for itself. */
+    CONVERSION,
+    END
+  }
+
   SimLibvirt(World world, SimDaemon daemon) {
     this.world = world;
     this.daemon = daemon;
@@ -144,11 +159,11 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
    *
    * @param isPersistent whether the guest is defined here, too
    */
-  void receive(Qemu source, boolean isPersistent) throws IOException, LeaseException {
-    if (!source.runs() || source.host().equals(host) || daemon.watch().member().isEmpty()) {
+  void receive(Qemu source, boolean isPersistent, MigrationStep last) throws IOException, LeaseException {
+    if (!source.runs() || source.leases().isEmpty() || source.host().equals(host) || daemon.watch().member().isEmpty()) {
       throw new IOException("the migration cannot begin");
     }
-    byHand(source.guest(), () -> migrate(source, isPersistent));
+    byHand(source.guest(), () -> migrate(source, isPersistent, last));
   }
 
   /**
@@ -188,7 +203,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     }
   }
 
-  private void migrate(Qemu source, boolean isPersistent) throws IOException, LeaseException {
+  private void migrate(Qemu source, boolean isPersistent, MigrationStep last) throws IOException, LeaseException {
     SimDaemon from = source.host().daemon().orElseThrow();
     Vm guest = source.guest();
     Map<FirmwareKind, HostFiles.FirmwareFile> state =
@@ -197,7 +212,11 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
     source.enter(Qemu.Phase.LEAVING);
     guest.isTakenInHand();
-    from.spawn("hand-over", () -> from.manager().leases().releaseAll(source.holder()));
+    List<ResourceId> leases = guest.disks().stream().map(it -> it.lease().id()).toList();
+    from.spawn("offer", () -> from.manager().leases().convertAll(source.holder(), leases, HoldMode.SHARED));
+    if (last == MigrationStep.OFFER) {
+      return;
+    }
     world.driver().ambush(source.host(), guest);
     try {
       Qemu qemu = create(source.definition(), Qemu.Phase.ARRIVING);
@@ -205,7 +224,11 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
           qemu,
           () -> {
             daemon.gate(qemu, gate -> gate.arrives(qemu.named()));
-            acquire(qemu, AcquireOptions.DEFAULT.waitingUpTo(HANDOVER));
+            acquire(qemu, HoldMode.SHARED, AcquireOptions.DEFAULT.with(AcquireOptions.Choice.OFFERED).waitingUpTo(HANDOVER));
+            // This check stands for the migration lease, which keeps other starts off the disks.
+            if (!guest.lastRun().equals(Optional.of(source))) {
+              throw new IOException("the guest has been started elsewhere");
+            }
             if (!isSuspended) {
               finishStart(qemu, Vm.Start.MIGRATION);
             }
@@ -219,8 +242,39 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
             }
           });
       world.count("migration");
+      if (last != MigrationStep.EXIT) {
+        int count = last == MigrationStep.CONVERSION ? 1 : leases.size();
+        daemon.spawn("conversion", () -> convert(qemu, guest.disks().subList(0, count)));
+      }
     } finally {
-      source.end(End.ON_PURPOSE);
+      if (last != MigrationStep.SHARE) {
+        source.end(End.ON_PURPOSE);
+      }
+    }
+  }
+
+  /** Makes the shares of a destination exclusive, as soon as no other live host has a share. */
+  private void convert(Qemu qemu, List<Vm.Disk> disks) {
+    Duration pause = Duration.ofMillis(50);
+    for (Vm.Disk disk : disks) {
+      while (qemu.process().alive() && !tryToConvert(qemu, disk)) {
+        daemon.tasks().sleep(pause);
+        pause = pause.toSeconds() < 1 ? pause.multipliedBy(2) : pause;
+      }
+    }
+    qemu.onAcquired(RecordedLeases.heldBy(qemu.named().pid(), daemon.watch().ownLeases()));
+  }
+
+  private boolean tryToConvert(Qemu qemu, Vm.Disk disk) {
+    Leases leases = daemon.manager().leases();
+    try {
+      if (leases.whoHolds(disk.lease()).stream().anyMatch(it -> !it.local() && it.alive().orElse(false))) {
+        return false;
+      }
+      leases.convertAll(qemu.holder(), List.of(disk.lease().id()), HoldMode.EXCLUSIVE);
+      return true;
+    } catch (LeaseException e) {
+      return false;
     }
   }
 
@@ -254,7 +308,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
             startUnchecked(qemu);
           }
           daemon.gateWithHa(qemu, gate -> gate.starts(guest, SimGuestProcess.of(world, qemu)));
-          acquire(qemu, AcquireOptions.DEFAULT);
+          acquire(qemu, HoldMode.EXCLUSIVE, AcquireOptions.DEFAULT);
           definition.guest().hasAcquiredLeases();
           daemon.gateWithHa(qemu, gate -> gate.beforeExec(guest, SimGuestProcess.of(world, qemu)));
           daemon.tasks().sleep(Duration.ofMillis(50));
@@ -326,12 +380,12 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     }
   }
 
-  private void acquire(Qemu qemu, AcquireOptions options) throws IOException {
+  private void acquire(Qemu qemu, HoldMode mode, AcquireOptions options) throws IOException {
     List<LeaseRequest> requests =
         qemu.guest().disks().stream()
             .map(
                 disk ->
-                    LeaseRequest.of(disk.lease(), HoldMode.EXCLUSIVE)
+                    LeaseRequest.of(disk.lease(), mode)
                         .forDisk(disk.name())
                         .creating(CREATION))
             .toList();

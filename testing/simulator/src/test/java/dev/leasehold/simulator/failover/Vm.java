@@ -488,6 +488,9 @@ final class Vm {
     if (mayHaveLostEvidence || world.records().wasSetBack(uuid)) {
       doubts.addAll(Set.of(GuestReason.DISKS_USED, GuestReason.DISKS_CHANGING, GuestReason.LOST_UNRECORDED));
     }
+    if (last.filter(Qemu::hasArrivedUnrecorded).isPresent()) {
+      doubts.add(GuestReason.LOST_UNRECORDED);
+    }
     if (stored().filter(it -> isSetBack(it.run().member())).isPresent()) {
       doubts.add(GuestReason.OVERDUE);
     }
@@ -610,6 +613,9 @@ final class Vm {
     Qemu qemu = last.orElseThrow();
     if (stored().filter(qemu::isOf).isEmpty() && qemu.hasStartedUnrecorded()) {
       return Optional.of("it was started while its host could not write its record");
+    }
+    if (qemu.hasArrivedUnrecorded() && (qemu.ending() != End.NONE || mayHaveLostEvidence)) {
+      return Optional.of("its leases were released or reused before its arrival was recorded");
     }
     if (stored().isEmpty()) {
       return Optional.of("its record was removed").filter(_ -> hasLostRecord);
