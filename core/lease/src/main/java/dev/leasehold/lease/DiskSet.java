@@ -276,12 +276,19 @@ final class DiskSet {
   }
 
   /**
-   * Reads which hosts have marked the lease as shared. Only for a lease on one disk.
+   * Reads which hosts have marked the lease as shared. Fails unless a majority of the disks can be read.
    *
    * @param numHosts how many host sectors to read
    */
   HostBitmap sharers(long numHosts) throws LeaseException {
-    LeaseArea area = firstArea();
+    Results<HostBitmap> read = each(areas(), area -> sharers(area, numHosts));
+    if (read.results().size() < majority()) {
+      throw fault(read.faults(), ErrorCode.DBLOCK_READ);
+    }
+    return read.results().stream().reduce(HostBitmap.EMPTY, HostBitmap::union);
+  }
+
+  private HostBitmap sharers(LeaseArea area, long numHosts) throws LeaseException {
     int length = LeaseStart.lengthFor(area, geometry, numHosts);
     try (Block block = area.read(0, length, timeout())) {
       return new BallotArea(block.bytes(), geometry, numHosts).sharedHosts();

@@ -99,6 +99,21 @@ public final class PaxosLease {
   }
 
   /**
+   * Whether a resumed lease may be another host's too, if the previous process died before it had
+   * finished the acquisition. That process checks for rivals only after its last write: for live
+   * sharers of an exclusive lease, and for later ballots beside an offered share.
+   *
+   * @throws LeaseException an I/O error; the answer is then unknown
+   * @throws IllegalStateException if nothing is held
+   */
+  public boolean mayHaveRival() throws LeaseException {
+    PaxosHold held = requireHeld();
+    return held.mode() == HoldMode.SHARED
+        ? held.isShareWithoutBallot()
+        : !new SharedHolders(disks, env).liveHolders(disks.sharers(held.leader().numHosts())).isEmpty();
+  }
+
+  /**
    * Whether the previous process released the lease itself; otherwise another host took the lease
    * while it was held. Call this after {@link #resume} has returned empty.
    *

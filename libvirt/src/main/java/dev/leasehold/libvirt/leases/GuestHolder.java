@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.leases;
 
+import dev.leasehold.ondisk.ShellWord;
 import java.util.function.Predicate;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.engine.holder.HolderId;
@@ -511,17 +512,17 @@ final class GuestHolder {
       mayBeRestored = false;
     }
     StoreWaits.Change take =
-        () ->
+        isRepeated ->
             leases.take(
                 needs.listed().values().stream().filter(it -> !it.shared() || it.equals(asked)).toList(),
-                waiting(staleProcessCheck(needs))
+                waiting(isRepeated && status.is(Operation.MIGRATION_IN) ? this::requireSource : staleProcessCheck(needs))
                     .waitingForSameGuest(maxWait(needs))
                     .withShareEnough(migration.isHeld()));
     if (status.migrates()) {
       // A refusal would not help the guest, because the other host needs the storage, too.
       new StoreWaits(services.manager(), services.world()).throughOutage(take, this::alive);
     } else {
-      take.make();
+      take.make(false);
     }
     handover.cpusStart(status);
     wasAllowedToRun = true;
@@ -530,6 +531,21 @@ final class GuestHolder {
     if (!status.is(Operation.MIGRATION_IN)) {
       hasWritten = true;
       boolean _ = history.update(needs, leases, true);
+    }
+  }
+
+  /**
+   * Refuses a destination that has waited through an outage, unless its source still has the lease.
+   * The source may have given the migration up, and have run and ended since.
+   */
+  private void requireSource(Wanted wanted, Need lease) throws LeaseFailure {
+    if (!wanted.shared()
+        && held.mode(lease.id()).isEmpty()
+        && held.holdersOf(lease.where()).stream().noneMatch(this::isSameGuestElsewhere)) {
+      throw LeaseFailure.unavailable(
+          ("the source of the migration has left %s while the storage did not answer this host, so"
+                  + " the migrated memory state may be stale; see \"leasehold why %s\"")
+              .formatted(lease.described(), ShellWord.of(guest.name())));
     }
   }
 

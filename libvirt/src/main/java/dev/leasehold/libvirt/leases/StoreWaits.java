@@ -31,7 +31,7 @@ record StoreWaits(LeaseManager manager, DiskLeases.World world) {
   /** A change of leases that may be repeated after it has failed. */
   @FunctionalInterface
   interface Change {
-    void make() throws LeaseFailure;
+    void make(boolean isRepeated) throws LeaseFailure;
   }
 
   /** How long another host may need to give a lease up. */
@@ -57,7 +57,7 @@ record StoreWaits(LeaseManager manager, DiskLeases.World world) {
     Optional<Long> troubledAt = Optional.empty();
     while (true) {
       try {
-        change.make();
+        change.make(troubledAt.isPresent());
         return;
       } catch (LeaseFailure e) {
         long now = world.clock().bootNanos();

@@ -501,6 +501,7 @@ final class Resource {
       if (wanted == HoldMode.SHARED) {
         mode = HoldMode.SHARED;
         conversionFault = ConversionFault.TWO_MODES;
+        changed.add(id());
       }
     }
   }

@@ -221,8 +221,7 @@ record ResumeCommand(
         OpenLease open = files.open(resource);
         resource.opened(open);
         Optional<PaxosHold> found = held(open, lease.mode(), context.waits().whileAlive(member));
-        if (!lease.granted() && found.filter(PaxosHold::isShareWithoutBallot).isPresent()) {
-          // The previous process may have died before it saw a rival that has missed our mark.
+        if (!lease.granted() && found.isPresent() && open.lease().mayHaveRival()) {
           giveUp(resource, true, Optional.of(open.lease().release(ReleaseTerms.PLAIN)));
         } else if (found.isPresent()) {
           resume(resource, found.get(), lease);

@@ -436,6 +436,19 @@ class LeasesOfProcessesTest {
     assertThat(hasFailed).isTrue();
   }
 
+  @Test
+  void aDestinationThatGotNoAnswerDoesNotRunIfItsSourceHasEndedMeanwhile() throws Exception {
+    String disk = "/srv/outlived";
+    Qemu source = Qemu.on(one, "outlived").boot(disk);
+    Qemu destination = destination("outlived", disk);
+    switchOver(source, disk);
+    source.is(RUNNING, disk).awaitHolds(disk, EXCLUSIVE);
+    source.end();
+    eventually("true", () -> String.valueOf(one.manager.leases().snapshot().leases().stream().noneMatch(it -> it.diskPath().orElse("").equals(disk))));
+    AtomicBoolean _ = failOnce(two, disk);
+    assertThat(destination.is(RECEIVED, disk).acquire(disk)).contains("memory state may be stale");
+  }
+
   /** The lease itself could be acquired, but its last writer may have made the start unsafe. */
   @Test
   void aStartIsRefusedIfTheHistoryOfItsDiskCannotBeRead() throws Exception {
