@@ -86,7 +86,7 @@ final class ClusterReader {
         && ports.cluster().member().equals(Optional.of(old.hosts().me()))
         && ports.cluster().liveMembers().stream()
             .map(it -> old.hosts().all().getOrDefault(it, Liveness.LEFT))
-            .allMatch(before -> before.isLive() || before == Liveness.LATE);
+            .noneMatch(Liveness::isGone);
   }
 
   private boolean isWithin(Duration limit, long since) {
