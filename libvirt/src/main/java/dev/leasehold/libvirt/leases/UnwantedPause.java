@@ -79,7 +79,10 @@ final class UnwantedPause {
     if (needs.runs() || needs.status().filter(UnwantedPause::isPausedByPerson).isPresent()) {
       isMeantToRun = needs.runs();
       wasRefused = false;
-      proven.clear();
+      // At a switch-over the file still says "running" when the leases have been given up.
+      if (!needs.runs() || !needs.is(Operation.MIGRATION_OUT)) {
+        proven.clear();
+      }
     }
     if (needs.status().filter(it -> it.reason().startsWith("post-copy")).isPresent()) {
       proven.clear(); // The guest has run on the destination, perhaps on copies of its disks.

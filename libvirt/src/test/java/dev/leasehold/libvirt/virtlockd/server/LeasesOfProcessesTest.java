@@ -585,7 +585,9 @@ class LeasesOfProcessesTest {
   /** Takes a guest to the switch-over for a host with sanlock, and damages its released lease. */
   private static LeaseSnapshot yieldAndDamage(Qemu source, String disk) throws Exception {
     LeaseSnapshot lease = source.lease(disk).orElseThrow();
-    switchOver(source, disk);
+    source.is(SENDING, disk).release(disk);
+    source.release(disk); // The lease is gone, and the status file still says "running".
+    source.is(SWITCHING_OVER, disk);
     eventually(
         "true",
         () ->
