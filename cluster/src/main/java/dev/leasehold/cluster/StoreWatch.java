@@ -150,6 +150,8 @@ public final class StoreWatch {
    */
   private Liveness confirmed(HostView host, Liveness ifUnchanged) {
     Liveness unconfirmed = ifUnchanged == Liveness.DEAD ? Liveness.UNRESPONSIVE : ifUnchanged;
+    Liveness byLastRenewal =
+        Heartbeat.isFoundUnresponsive(host, ioTimeout) ? Liveness.UNRESPONSIVE : Liveness.LATE;
     try {
       LockspaceOnDisk record =
           manager
@@ -161,10 +163,12 @@ public final class StoreWatch {
       if (record.timestamp() == 0) {
         return Liveness.LEFT;
       }
-      return record.timestamp() == host.timestamp() ? ifUnchanged : unconfirmed;
+      // On slow storage, a renewal of the other host and one of ours can together outlast the time
+      // after which a host is unresponsive.
+      return record.timestamp() == host.timestamp() ? ifUnchanged : byLastRenewal;
     } catch (LeaseException e) {
       // This host may have lost the storage, which says nothing about the other host.
-      return Heartbeat.isFoundUnresponsive(host, ioTimeout) ? Liveness.UNRESPONSIVE : Liveness.LATE;
+      return byLastRenewal;
     }
   }
 
