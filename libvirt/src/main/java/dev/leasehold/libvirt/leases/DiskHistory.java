@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.leases;
 
+import dev.leasehold.engine.resource.GrantedLease;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.store.Claim;
@@ -58,6 +59,9 @@ final class DiskHistory {
    * destination of a migration. Filled only if the guest has never run in this process.
    */
   private final Map<ResourceId, LastWriter> beforeOffer = new ConcurrentHashMap<>();
+
+  /** The version of each lease that the source had when the migration to this process began. */
+  private final Map<ResourceId, Long> atArrival = new ConcurrentHashMap<>();
 
   DiskHistory(GuestServices services, Guest guest, HolderId holder, ProcessId process) {
     this.services = services;
@@ -201,6 +205,40 @@ final class DiskHistory {
                   + " of this copy is stale, and would damage the disk. End it with kill -9 %s, and"
                   + " not with virsh destroy, which lets QEMU write to the disk")
               .formatted(lease.described(), describe(last.get()), guest.name(), guest.pid()));
+    }
+  }
+
+  /** Prepares {@link #requireNoOwnerSinceArrival} for leases that the source of a migration holds. */
+  void noteArrival(List<Need> leases) throws LeaseFailure {
+    for (Need lease : leases) {
+      try {
+        atArrival.put(lease.id(), manager.leases().readResource(lease.where()).lver());
+      } catch (LeaseException e) {
+        Refusals.requireAnswer(lease.described(), e);
+      }
+    }
+  }
+
+  /**
+   * Refuses the destination of a migration if a lease was granted exclusively between the beginning
+   * of the migration and this process's share, as to a source that has resumed and ended since. In
+   * an ordinary migration no version lies between the two, and nothing is read.
+   */
+  void requireNoOwnerSinceArrival(List<GrantedLease> granted) throws LeaseFailure {
+    for (GrantedLease lease : granted) {
+      long before = atArrival.getOrDefault(lease.where().id(), lease.lver());
+      try {
+        if (lease.lver() > before + 1
+            && manager.leases().notes(lease.where()).stream()
+                .anyMatch(it -> !it.shared() && it.lver() > before && it.lver() < lease.lver())) {
+          throw LeaseFailure.unavailable(
+              ("a disk of guest %s was taken back during its migration, so the migrated memory"
+                      + " state may be stale; see \"leasehold why %s\"")
+                  .formatted(guest.name(), ShellWord.of(guest.name())));
+        }
+      } catch (LeaseException e) {
+        throw Refusals.of("lease " + lease.where().id(), e);
+      }
     }
   }
 

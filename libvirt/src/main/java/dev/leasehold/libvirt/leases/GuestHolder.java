@@ -327,7 +327,11 @@ final class GuestHolder {
     }
     List<Refusal> imagesAtSource = new ArrayList<>();
     for (Map.Entry<Wanted, List<Need>> plan : own.entrySet()) {
-      takeUnlessAtSource(plan.getValue())
+      Optional<Refusal> atSource = takeUnlessAtSource(plan.getValue());
+      if (atSource.isPresent()) {
+        history.noteArrival(plan.getValue());
+      }
+      atSource
           .filter(_ -> Planner.isImage(plan.getKey()))
           .ifPresent(imagesAtSource::add);
     }
@@ -523,6 +527,9 @@ final class GuestHolder {
       new StoreWaits(services.manager(), services.world()).throughOutage(take, this::alive);
     } else {
       take.make(false);
+    }
+    if (status.is(Operation.MIGRATION_IN) && !wasAllowedToRun) {
+      history.requireNoOwnerSinceArrival(held.all());
     }
     handover.cpusStart(status);
     wasAllowedToRun = true;

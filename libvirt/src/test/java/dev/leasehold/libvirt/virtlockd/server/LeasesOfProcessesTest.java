@@ -20,6 +20,7 @@ import static dev.leasehold.libvirt.virtlockd.server.GuestState.SWITCHING_OVER;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.cluster.naming.LeaseName;
 import java.util.concurrent.atomic.AtomicBoolean;
 import dev.leasehold.engine.resource.LeaseSnapshot;
@@ -441,12 +442,23 @@ class LeasesOfProcessesTest {
     String disk = "/srv/outlived";
     Qemu source = Qemu.on(one, "outlived").boot(disk);
     Qemu destination = destination("outlived", disk);
-    switchOver(source, disk);
-    source.is(RUNNING, disk).awaitHolds(disk, EXCLUSIVE);
     source.end();
     eventually("true", () -> String.valueOf(one.manager.leases().snapshot().leases().stream().noneMatch(it -> it.diskPath().orElse("").equals(disk))));
     AtomicBoolean _ = failOnce(two, disk);
     assertThat(destination.is(RECEIVED, disk).acquire(disk)).contains("memory state may be stale");
+  }
+
+  @Test
+  void aDestinationDoesNotRunIfItsSourceHasResumedAndEnded() throws Exception {
+    String disk = "/srv/overtaken";
+    Qemu source = Qemu.on(one, "overtaken").boot(disk);
+    Qemu destination = destination("overtaken", disk);
+    switchOver(source, disk);
+    source.is(RUNNING, disk).awaitHolds(disk, EXCLUSIVE);
+    ResourceLocation lease = two.cluster.store().address().lease(LeaseName.ofPath(disk));
+    eventually("true", () -> String.valueOf(two.manager.leases().whoHolds(lease).getFirst().sinceExact()));
+    source.end();
+    assertThat(destination.is(RECEIVED, disk).acquire(disk)).contains("was taken back");
   }
 
   /** The lease itself could be acquired, but its last writer may have made the start unsafe. */
