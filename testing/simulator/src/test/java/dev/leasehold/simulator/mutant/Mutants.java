@@ -120,7 +120,8 @@ final class Mutants {
                 "simulator",
                 "disk.SimStorage",
                 "if (preparation > 0) {",
-                "if (preparation > timeout.toNanos()) { return Publication.Unknown.ended();")
+                "if (preparation > 0) { if (preparation > timeout.toNanos())"
+                    + " return Publication.Unknown.ended();")
             .inScenario("slow-storage/ten-guests-fail-over.txt")
             .causing("stalls"),
         Mutant.of("slow storage: all reads of a snapshot share one deadline")
