@@ -2,6 +2,7 @@
 package dev.leasehold.lease;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 
 import dev.leasehold.lease.AcquireTerms.Term;
 import dev.leasehold.lease.fake.FakeHosts;
@@ -15,6 +16,7 @@ import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
@@ -92,6 +94,33 @@ class InterleavingTest {
                 e.retract().ifPresent(retract -> settle(retract, host));
               }
             }
+          });
+    }
+
+    /** The source of a migration: it offers its lease, and then converts back or releases it. */
+    void source(Host host, boolean convertsBack) {
+      PaxosLease lease = host.lease();
+      assertThatCode(() -> lease.acquire(EXCLUSIVE, host.pause(), OwnerWait.Listener.SILENT))
+          .doesNotThrowAnyException();
+      run.task(
+          "source",
+          () -> {
+            try {
+              lease.convertToShared(Optional.empty(), host.pause());
+            } catch (AcquireException e) {
+              assertThat(lease.hold().orElseThrow().mode()).isEqualTo(HoldMode.SHARED);
+            }
+            try {
+              if (convertsBack) {
+                lease.convertToExclusive(false, host.pause(), OwnerWait.Listener.SILENT);
+                holders.enter("source", HoldMode.EXCLUSIVE);
+                host.pause().sleep(Duration.ofSeconds(1));
+                holders.leave("source");
+              }
+            } catch (AcquireException e) {
+              e.retract().ifPresent(retract -> settle(retract, host));
+            }
+            settle(lease.release(ReleaseTerms.PLAIN), host);
           });
     }
 
@@ -205,6 +234,28 @@ class InterleavingTest {
           scene.contender(scene.host(1), terms(first), 1);
           scene.contender(scene.host(2), terms(second), 1);
           scene.contender(scene.host(3), terms(third), 1);
+        });
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true,false,3", "true,true,2", "false,false,2"})
+  void aHandOverInEveryOrder(boolean convertsBack, boolean hasFaults, int budget) {
+    explore(
+        (convertsBack ? "a failed hand-over" : "a hand-over and a rival")
+            + (hasFaults ? ", with faults" : ""),
+        budget,
+        scene -> {
+          Host source = scene.host(1);
+          Host destination = scene.host(2);
+          scene.source(source, convertsBack);
+          scene.contender(destination, SHARED.with(Term.OFFERED, 1).with(Term.OWNER_NO_WAIT, 1), 1);
+          if (!convertsBack) {
+            scene.contender(scene.host(3), EXCLUSIVE, 1);
+          }
+          if (hasFaults) {
+            scene.faulty(source);
+            scene.faulty(destination);
+          }
         });
   }
 

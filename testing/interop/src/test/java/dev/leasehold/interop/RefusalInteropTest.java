@@ -132,6 +132,24 @@ class RefusalInteropTest {
   }
 
   @Test
+  void theCDaemonRespectsAShareThatWasTakenWithoutABallot() throws Exception {
+    LeaseFile lease = resource("offered");
+    theirs.acquire(lease, false);
+    theirs.convert(lease, true);
+    AcquireOptions offered = AcquireOptions.DEFAULT.with(AcquireOptions.Choice.OFFERED);
+    assertThat(ours.acquire(OurHost.request(lease, true), offered))
+        .as("a ballot would have made version 2")
+        .isInstanceOfSatisfying(
+            AcquireResult.Granted.class,
+            granted -> assertThat(granted.leases().getFirst().lver()).isEqualTo(1));
+    theirs.release(lease);
+    assertThat(Refused.codeOf(() -> theirs.acquire(lease, false))).isEqualTo(-11);
+    ours.release(lease);
+    theirs.acquire(lease, false);
+    theirs.release(lease);
+  }
+
+  @Test
   void aLockValueBlockGoesFromHostToHost() throws Exception {
     LeaseFile lease = resource("value");
     theirs.acquireWithValue(lease);

@@ -16,6 +16,7 @@ import dev.leasehold.ondisk.ErrorCode;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 
 /** A program goes on with what the one before it had (docs/internals/design.md). */
@@ -196,6 +197,65 @@ class ResumeCommandTest {
           world.assertFree("a", "b");
           next.assertClean();
         });
+  }
+
+  @Test
+  void aBallotThatWasWonBesideALiveSharerIsNoLease() throws Exception {
+    World.run(
+        world -> {
+          world.format("a");
+          FakeHost first = world.host(1);
+          FakeHost other = world.host(2);
+          other.granted(other.holder(20), shared("a"));
+          HolderId guest = first.holder(10);
+          Runnable rewind = killWhen(world, first, () -> world.leader("a").ownerId() == 1);
+          first.refused(guest, ErrorCode.EAGAIN, exclusive("a"));
+          rewind.run();
+          world.assertOwner("a", first);
+          FakeHost next = first.next();
+          next.resumeFrom(first);
+          world.pass(3);
+          assertThat(next.holds(guest)).isEmpty();
+          world.assertFree("a");
+        });
+  }
+
+  @Test
+  void anOfferedShareThatWasNotCheckedIsRetracted() throws Exception {
+    World.run(
+        world -> {
+          world.format("a");
+          FakeHost first = world.host(1);
+          FakeHost other = world.host(2);
+          other.granted(other.holder(20), shared("a"));
+          HolderId guest = first.holder(10);
+          Runnable rewind = killWhen(world, first, () -> world.sector("a", 1).mode().isShared());
+          first.granted(guest, AcquireOptions.DEFAULT.with(Choice.OFFERED), shared("a"));
+          rewind.run();
+          assertThat(world.sector("a", 1).mode().isShared()).isTrue();
+          FakeHost next = first.next();
+          next.resumeFrom(first);
+          world.pass(3);
+          assertThat(next.holds(guest)).isEmpty();
+          assertThat(world.sector("a", 1).mode().isShared()).isFalse();
+        });
+  }
+
+  /**
+   * Ends a host's journal before the first transfer at which a condition holds.
+   *
+   * @return an action that puts lease "a" back to what it was at that moment
+   */
+  private static Runnable killWhen(World world, FakeHost host, BooleanSupplier condition) {
+    byte[] lease = world.storage.content(World.path("a"));
+    byte[] left = new byte[lease.length];
+    world.storage.before(
+        _ -> condition.getAsBoolean(),
+        () -> {
+          host.notes.killedAfter(0);
+          System.arraycopy(lease, 0, left, 0, lease.length);
+        });
+    return () -> System.arraycopy(left, 0, lease, 0, lease.length);
   }
 
   /** The journal had no room for that. */

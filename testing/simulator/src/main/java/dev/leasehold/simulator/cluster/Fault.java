@@ -140,7 +140,12 @@ public enum Fault {
    * The administrator lowers the tolerances of a {@link #LONG_ISOLATION}, or raises them again. No
    * seed picks this by itself.
    */
-  TOLERANCE_CHANGE(true);
+  TOLERANCE_CHANGE(true),
+  /**
+   * Guests hand their leases over to other hosts as a migration does, while rivals ask for them. No
+   * seed picks this by itself.
+   */
+  HANDOVER(false);
 
   /** The faults that must not cause any guest to be stopped, except on a host that is rebooted. */
   public static final Set<Fault> HARMLESS =

@@ -179,7 +179,7 @@ final class Nemesis {
   }
 
   /** Kills a machine's daemon, unless the machine is suspended. */
-  private static void killDaemon(Machine machine) {
+  static void killDaemon(Machine machine) {
     if (!machine.suspended()) {
       machine.killDaemon();
     }

@@ -8,6 +8,7 @@ import dev.leasehold.simulator.kernel.Dice;
 import dev.leasehold.simulator.node.Node;
 import dev.leasehold.simulator.node.NodeException;
 import java.time.Duration;
+import java.util.function.Consumer;
 
 /**
  * Drives one daemon process from the outside for as long as it lives: joins, starts guests, and
@@ -145,8 +146,8 @@ final class Operator {
     } else if (!cleaning && world.chance(dice, Fault.CLEANUP, 0.3)) {
       cleaning = true;
       tasks.start("cleanup", this::cleanUp);
-    } else if (guests < MAX_GUESTS) {
-      startGuest();
+    } else {
+      startGuest(SimGuest::run);
     }
   }
 
@@ -216,7 +217,11 @@ final class Operator {
     removal.drop();
   }
 
-  private void startGuest() {
+  /** Starts a guest that plays {@code role}, if this host has room for it. */
+  void startGuest(Consumer<SimGuest> role) {
+    if (guests >= MAX_GUESTS) {
+      return;
+    }
     boolean unkillable = world.chance(dice, Fault.UNKILLABLE_GUEST, 0.1);
     boolean stubborn = world.chance(dice, Fault.STUBBORN_GUEST, 0.3);
     long stop = dice.between(1_000_000, 5_000_000_000L);
@@ -230,6 +235,6 @@ final class Operator {
     process.whenStopped(() -> world.checker().stopped(machine, process));
     guests++;
     SimGuest guest = new SimGuest(this, process);
-    tasks.start(process.name(), () -> finish(guest::run));
+    tasks.start(process.name(), () -> finish(() -> role.accept(guest)));
   }
 }

@@ -13,6 +13,8 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /**
  * A guest: a process that acquires leases on disks, writes to the disks while it believes that it
@@ -39,12 +41,19 @@ final class SimGuest {
   }
 
   void run() {
+    run(client -> acquire(client, wants()));
+  }
+
+  /**
+   * @param start acquires the guest's first leases, and returns whether it has got them
+   */
+  private void run(Predicate<Node.Client> start) {
     try {
       Node.Client client = operator.node().connect(process);
       if (machine.plan().connections() || machine.plan().original()) {
         closeWithProcess(client);
       }
-      if (acquire(client, wants())) {
+      if (start.test(client)) {
         live(client);
       }
     } catch (NodeException e) {
@@ -138,8 +147,17 @@ final class SimGuest {
     // tests nothing about outages.
     boolean isPatient = dice.chance(world.plan().statesTerms() ? 0.04 : 0.3);
     Duration maxWait = isPatient ? Duration.ofSeconds(1 + dice.below(60)) : Duration.ZERO;
+    return take(client, names, () -> client.acquire(wants, maxWait));
+  }
+
+  /** A call that acquires leases. */
+  private interface LeaseCall {
+    List<Grant> run() throws NodeException;
+  }
+
+  private boolean take(Node.Client client, List<String> names, LeaseCall call) {
     try {
-      for (Grant grant : client.acquire(wants, maxWait)) {
+      for (Grant grant : call.run()) {
         machine.log(process.name() + " holds " + grant);
         world.checker().granted(machine, operator.node(), operator.generation(), process, grant);
         held.put(grant.resource(), grant.shared());
@@ -187,7 +205,9 @@ final class SimGuest {
 
   private void change(Node.Client client) {
     String resource = dice.pick(List.copyOf(held.keySet()));
-    if (dice.chance(0.5)) {
+    if (Boolean.FALSE.equals(held.get(resource)) && world.chance(dice, Fault.HANDOVER, 2)) {
+      handOver(client, resource);
+    } else if (dice.chance(0.5)) {
       convert(client, resource, !Boolean.TRUE.equals(held.get(resource)));
     } else {
       release(client, resource);
@@ -195,6 +215,67 @@ final class SimGuest {
         acquire(client, List.of(new WantedLease(resource, dice.chance(0.35), false)));
       }
     }
+  }
+
+  /**
+   * Plays the source of a migration. It converts back or releases at any moment, whatever the
+   * destination has done by then.
+   */
+  private void handOver(Node.Client client, String resource) {
+    finishWriting(resource);
+    startElsewhere(guest -> guest.run(its -> guest.arrive(its, resource)));
+    if (dice.chance(0.5)) {
+      startElsewhere(guest -> guest.run(its -> guest.interfere(its, resource)));
+    }
+    convert(client, resource, true);
+    hesitate();
+    if (dice.chance(0.5)) {
+      convert(client, resource, false);
+    } else {
+      release(client, resource);
+    }
+  }
+
+  private void startElsewhere(Consumer<SimGuest> role) {
+    List<Machine> others =
+        world.machines().stream()
+            .filter(other -> !other.equals(machine) && !other.daemonPaused() && other.isMember())
+            .toList();
+    Machine.Daemon daemon = others.isEmpty() ? null : dice.pick(others).daemon();
+    if (daemon != null && !world.closing()) {
+      daemon.operator().startGuest(role);
+    }
+  }
+
+  /** Plays the destination of a migration, and returns whether it has got the lease. */
+  private boolean arrive(Node.Client client, String resource) {
+    hesitate();
+    machine.log(process.name() + " wants the offered " + resource);
+    if (dice.chance(0.1) && world.plan().has(Fault.DAEMON_KILL)) {
+      world.scheduler().after(moment(), () -> Nemesis.killDaemon(machine));
+    }
+    if (!take(client, List.of(resource), () -> client.acquireOffered(resource))) {
+      return false;
+    }
+    world.count(Fault.HANDOVER.name());
+    hesitate();
+    convert(client, resource, false);
+    return true;
+  }
+
+  /** Asks for a lease in the middle of its hand-over, and returns whether it has got it. */
+  private boolean interfere(Node.Client client, String resource) {
+    hesitate();
+    return acquire(client, List.of(new WantedLease(resource, dice.chance(0.3), false)));
+  }
+
+  private void hesitate() {
+    operator.tasks().sleep(Duration.ofNanos(moment()));
+  }
+
+  /** Draws the nanoseconds of a part of a transfer, of a few transfers, or of many. */
+  private long moment() {
+    return 1 + dice.around(dice.pick(List.of(SECOND / 2000, SECOND / 200, SECOND / 20)));
   }
 
   private void convert(Node.Client client, String resource, boolean shared) {

@@ -269,6 +269,18 @@ public final class EngineNode implements Node {
       }
       AcquireOptions how =
           maxWait.isZero() ? acquireOptions() : AcquireOptions.DEFAULT.waitingUpTo(maxWait);
+      return submit(requests, how);
+    }
+
+    @Override
+    public List<Grant> acquireOffered(String resource) throws NodeException {
+      return submit(
+          List.of(LeaseRequest.of(location(resource), HoldMode.SHARED).forDisk(resource)),
+          acquireOptions().with(AcquireOptions.Choice.OFFERED));
+    }
+
+    private List<Grant> submit(List<LeaseRequest> requests, AcquireOptions how)
+        throws NodeException {
       return switch (manager.leases().acquire(holder, new AcquireRequest(requests, how))) {
         case AcquireResult.Granted granted ->
             granted.leases().stream().map(EngineNode::grant).toList();

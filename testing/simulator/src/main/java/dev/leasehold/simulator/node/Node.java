@@ -128,6 +128,16 @@ public interface Node {
     List<Grant> acquire(List<WantedLease> wants, Duration maxWait) throws NodeException;
 
     /**
+     * Takes a share as the destination of a migration does: without a ballot, if the daemon can do
+     * that and the owner offers the lease.
+     *
+     * @throws NodeException if the lease was not acquired
+     */
+    default List<Grant> acquireOffered(String resource) throws NodeException {
+      return acquire(List.of(new WantedLease(resource, true, false)), Duration.ZERO);
+    }
+
+    /**
      * Releases one lease.
      *
      * @throws NodeException if the lease is not yet known to be free on the disk

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -118,6 +119,31 @@ class TlaModels {
   })
   void anIoFenceGoesWrongWithout(String rule, String invariant) throws Exception {
     assertThat(check("IoFence", List.of("Without = \"" + rule + "\"")))
+        .contains("Error: Invariant " + invariant + " is violated.");
+  }
+
+  @Test
+  void aHandoverHasNoError() throws Exception {
+    hasNoError("Handover");
+  }
+
+  @ParameterizedTest(name = "{0}: {1}")
+  @CsvSource({
+    "a dblock is a trace, NoSilentLoss",
+    "a mark is no stop, NoSilentLoss",
+    "an offer is released, ExclusiveIsAlone",
+    "await the note, NoGap",
+    "await the offer, ExclusiveIsAlone",
+    "check after the mark, ExclusiveIsAlone",
+    "convert back, OneWriter",
+    "keep the migration lease, OneWriter",
+    "no answer is not no, NoSilentLoss",
+    "one destination, OneWriter",
+    "retract after a restart, ExclusiveIsAlone",
+    "share late, OneWriter",
+  })
+  void aHandoverGoesWrongWithout(String rule, String invariant) throws Exception {
+    assertThat(check("Handover", List.of("Without = \"" + rule + "\"")))
         .contains("Error: Invariant " + invariant + " is violated.");
   }
 

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** The models of docs/tla are those that TLC has checked, for which it needs a long time. */
 class TlaModelsTest {
   private static final String CHECKED =
-      "98bc9f056a880ab607c56e48fedfb8999524b5f807b046c3b40abdb494eb3586";
+      "5566d0bd5c2c67c2a14ffcdb5a3e26706c39b5a46ca8d53190e77ef9d97ed59d";
 
   @Test
   void haveNotChangedSinceTlcCheckedThem() throws Exception {

@@ -10,6 +10,7 @@ import static dev.leasehold.simulator.cluster.Fault.DAEMON_PAUSE;
 import static dev.leasehold.simulator.cluster.Fault.FAILED_IO;
 import static dev.leasehold.simulator.cluster.Fault.FENCED;
 import static dev.leasehold.simulator.cluster.Fault.GUEST_KILL;
+import static dev.leasehold.simulator.cluster.Fault.HANDOVER;
 import static dev.leasehold.simulator.cluster.Fault.JOURNAL_LOST;
 import static dev.leasehold.simulator.cluster.Fault.LATE_IO;
 import static dev.leasehold.simulator.cluster.Fault.LATE_WATCHDOG;
@@ -345,6 +346,14 @@ final class Mutants {
                 "return (seenLeft || unresponsive || age < 0) && provenOnDisk(hostId, generation,"
                     + " last, unresponsive);",
                 "return true;")
+            .causing("two-holders"),
+        Mutant.of("an offered share is not checked after its mark")
+            .patch(
+                "lease",
+                "OfferedShare",
+                "!disks.series(() -> markAndCheck(offer))",
+                "!disks.series(() -> markAndCheck(offer) || true)")
+            .with(HANDOVER, SLOW_IO)
             .causing("two-holders"),
         Mutant.of("our own name is always taken over at once, as sanlock does")
             .from(10)
