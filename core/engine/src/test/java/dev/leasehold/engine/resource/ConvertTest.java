@@ -158,7 +158,28 @@ class ConvertTest {
   }
 
   @Test
-  void aFailedConversionToSharedCanOnlyBeReleased() throws Exception {
+  void aFailedConversionToSharedIsConvertedBackOnlyIfNobodyHasTakenTheOffer() throws Exception {
+    World.run(
+        world -> {
+          world.format("a");
+          FakeHost host = world.host(1);
+          FakeHost other = world.host(2);
+          HolderId holder = host.holder(10);
+          HolderId arriving = other.holder(20);
+          host.granted(holder, exclusive("a"));
+          world.pass(1);
+          world.storage.once(op -> op.writes(World.path("a"), 0), Fault.EIO);
+          fails(ErrorCode.EIO, () -> convert(host, holder, HoldMode.SHARED));
+          other.granted(arriving, AcquireOptions.DEFAULT.with(AcquireOptions.Choice.OFFERED), shared("a"));
+          fails(ErrorCode.EAGAIN, () -> convert(host, holder, HoldMode.EXCLUSIVE));
+          other.release(arriving, "a");
+          convert(host, holder, HoldMode.EXCLUSIVE);
+          world.assertOwner("a", host);
+        });
+  }
+
+  @Test
+  void aFailedConversionToSharedCanBeReleased() throws Exception {
     World.run(
         world -> {
           world.format("a");
@@ -172,7 +193,6 @@ class ConvertTest {
           world.storage.heal();
           assertThat(host.engine.inquire(holder).getFirst().mode()).isEqualTo(HoldMode.SHARED);
           host.refused(other, ErrorCode.EAGAIN, shared("a"));
-          fails(ErrorCode.EAGAIN, () -> convert(host, holder, HoldMode.EXCLUSIVE));
           host.release(holder, "a");
           world.pass(60);
           world.assertFree("a");

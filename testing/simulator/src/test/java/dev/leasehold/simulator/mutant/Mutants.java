@@ -354,6 +354,7 @@ final class Mutants {
                 "!disks.series(() -> markAndCheck(offer))",
                 "!disks.series(() -> markAndCheck(offer) || true)")
             .with(HANDOVER, SLOW_IO)
+            .from(11)
             .causing("two-holders"),
         Mutant.of("our own name is always taken over at once, as sanlock does")
             .from(10)
