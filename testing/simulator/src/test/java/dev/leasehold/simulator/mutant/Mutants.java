@@ -155,7 +155,7 @@ final class Mutants {
             .causing("old-firmware"),
         Mutant.of("guests: a start does not wait for the last host's firmware state")
             .patch("ha", "control.FirmwareRules", "!last.isFinal() && mayBeRecorded", "false")
-            .from(18)
+            .from(28)
             .causing("old-firmware"),
         Mutant.of("guests: the firmware state is not saved after the end of a run")
             .patch(
@@ -170,12 +170,12 @@ final class Mutants {
                 "control.GuestController",
                 "case INTENDED -> GuestNote.Cause.ON_PURPOSE;",
                 "case INTENDED -> GuestNote.Cause.CRASHED;")
-            .from(8)
+            .from(26)
             .causing("was-stopped"),
         Mutant.of("guests: a guest waits for ever for the reboot of its host")
             .patch(
                 "ha", "control.RestartRules", "&& !host.isOver(downtime.since(), rebootWait)", "")
-            .from(101)
+            .from(103)
             .within(500)
             .causing("stays-down"),
         Mutant.of("guests: a lease that the starter has acquired counts as used")
