@@ -41,7 +41,10 @@ public record LeaseVersion(Member owner, long lver, boolean free) {
    * @param newestBallots see {@link LeaseOwners#newestBallots}
    */
   public record WithBallot(
-      LeaseVersion leader, Optional<LeaseVersion> ballot, List<Member> sharers, Map<Long, Long> newestBallots) {
+      LeaseVersion leader,
+      Optional<LeaseVersion> ballot,
+      List<Member> sharers,
+      Map<Long, Long> newestBallots) {
 
     /** Converts a lease that was read; empty if the lease was never taken. */
     static Optional<WithBallot> of(LeaseOwners lease) {
@@ -55,8 +58,10 @@ public record LeaseVersion(Member owner, long lver, boolean free) {
                           it.lver(),
                           it.givenUp()));
       List<Member> sharers =
-          (lease.ownerShares() ? lease.owners() : lease.sharers()).stream().map(it -> new Member(it.hostId(), it.generation())).toList();
-      return LeaseVersion.of(lease.leader()).map(leader -> new WithBallot(leader, ballot, sharers, lease.newestBallots()));
+          (lease.ownerShares() ? lease.owners() : lease.sharers())
+              .stream().map(it -> new Member(it.hostId(), it.generation())).toList();
+      return LeaseVersion.of(lease.leader())
+          .map(leader -> new WithBallot(leader, ballot, sharers, lease.newestBallots()));
     }
 
     /**
@@ -68,10 +73,14 @@ public record LeaseVersion(Member owner, long lver, boolean free) {
           .anyMatch(it -> it.getKey() != owner.hostId() && it.getValue() > lver);
     }
 
-    /** Returns the hosts, alive or not, that have got the lease after a version and still have it. */
+    /**
+     * Returns the hosts, alive or not, that have got the lease after a version and still have it.
+     */
     public List<Member> holdersAfter(long lver) {
       return Stream.concat(
-              Stream.of(newest()).filter(it -> !it.free() && it.lver() > lver).map(LeaseVersion::owner),
+              Stream.of(newest())
+                  .filter(it -> !it.free() && it.lver() > lver)
+                  .map(LeaseVersion::owner),
               sharers.stream().filter(it -> newestBallots.getOrDefault(it.hostId(), 0L) > lver))
           .toList();
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.demo;
 
-import java.util.function.BooleanSupplier;
 import dev.leasehold.ha.control.FirmwareChoice;
 import dev.leasehold.ha.control.FirmwareFiles;
 import dev.leasehold.ha.control.GuestNote;
@@ -27,6 +26,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**

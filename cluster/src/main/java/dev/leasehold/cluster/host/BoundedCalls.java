@@ -6,8 +6,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Runs calls that may hang in a file system, and waits for each only up to a time limit. The
- * limit is for each request that a call makes to the storage, not for their sum. Thread-safe.
+ * Runs calls that may hang in a file system, and waits for each only up to a time limit. The limit
+ * is for each request that a call makes to the storage, not for their sum. Thread-safe.
  */
 public interface BoundedCalls {
 

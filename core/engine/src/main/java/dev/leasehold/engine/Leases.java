@@ -166,8 +166,8 @@ public interface Leases {
       throws LeaseException;
 
   /**
-   * Converts several leases of a holder in parallel, without waiting for unresponsive owners. Each is converted as
-   * by {@link #convert}, whatever becomes of the others. Blocks on storage.
+   * Converts several leases of a holder in parallel, without waiting for unresponsive owners. Each
+   * is converted as by {@link #convert}, whatever becomes of the others. Blocks on storage.
    *
    * @throws LeaseException the fault of one lease whose conversion has failed
    */

@@ -276,7 +276,8 @@ final class DiskSet {
   }
 
   /**
-   * Reads which hosts have marked the lease as shared. Fails unless a majority of the disks can be read.
+   * Reads which hosts have marked the lease as shared. Fails unless a majority of the disks can be
+   * read.
    *
    * @param numHosts how many host sectors to read
    */

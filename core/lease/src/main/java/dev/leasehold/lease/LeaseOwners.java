@@ -126,7 +126,14 @@ public record LeaseOwners(
     boolean ownerShares =
         exclusive.isPresent() && sharers.removeIf(it -> it.hostId() == leader.ownerId());
     return new LeaseOwners(
-        leader, geometry, exclusive, area.isGivenBack(), ownerShares, sharers, ballot(leader, area), newest);
+        leader,
+        geometry,
+        exclusive,
+        area.isGivenBack(),
+        ownerShares,
+        sharers,
+        ballot(leader, area),
+        newest);
   }
 
   private static Optional<Proposal> ballot(LeaderRecord leader, BallotArea area) {

@@ -68,7 +68,10 @@ record OfferedShare(DiskSet disks, LeaseEnvironment env, Pause pause) {
       LeaderRecord leader = found.leader();
       long hostId = env.member().hostId();
       // A leader record that a third host wrote may have too low a num_hosts (see HostRange).
-      if (disks.swaps() || leader.writeId() != leader.ownerId() || leader.ownerId() == hostId || found.laterBallots() > 0) {
+      if (disks.swaps()
+          || leader.writeId() != leader.ownerId()
+          || leader.ownerId() == hostId
+          || found.laterBallots() > 0) {
         return Optional.empty();
       }
       if (found.isOffered()) {

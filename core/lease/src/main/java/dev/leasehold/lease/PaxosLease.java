@@ -110,7 +110,9 @@ public final class PaxosLease {
     PaxosHold held = requireHeld();
     return held.mode() == HoldMode.SHARED
         ? held.isShareWithoutBallot()
-        : !new SharedHolders(disks, env).liveHolders(disks.sharers(held.leader().numHosts())).isEmpty();
+        : !new SharedHolders(disks, env)
+            .liveHolders(disks.sharers(held.leader().numHosts()))
+            .isEmpty();
   }
 
   /**

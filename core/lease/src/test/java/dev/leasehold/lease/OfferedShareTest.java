@@ -46,7 +46,10 @@ class OfferedShareTest {
 
   /** Lets the source make only the first of its two writes. */
   private void offerWithoutFreeingTheLeader() {
-    source.store().fates(op -> op.write() && op.offset() == 0 ? TransferOutcome.fails(5) : TransferOutcome.DONE);
+    source
+        .store()
+        .fates(
+            op -> op.write() && op.offset() == 0 ? TransferOutcome.fails(5) : TransferOutcome.DONE);
     assertThat(refusal(this::offer)).isEqualTo(ErrorCode.EIO);
     assertThat(bench.leader().isFree()).isFalse();
   }
@@ -65,13 +68,16 @@ class OfferedShareTest {
 
   /** Runs {@code action} when the destination has seen the offer and is about to write its mark. */
   private void beforeTheMark(ThrowingCallable action) {
-    bench.host.store().before(
-        op -> {
-          if (op.write()) {
-            bench.host.store().before(_ -> {});
-            assertThatCode(action).doesNotThrowAnyException();
-          }
-        });
+    bench
+        .host
+        .store()
+        .before(
+            op -> {
+              if (op.write()) {
+                bench.host.store().before(_ -> {});
+                assertThatCode(action).doesNotThrowAnyException();
+              }
+            });
   }
 
   private void assertRefusedWithoutAMark() {
@@ -85,7 +91,8 @@ class OfferedShareTest {
     offerWithoutFreeingTheLeader();
     assertThat(Bench.writes(source).get(before)).endsWith("RELEASED SHARED");
     assertThat(take().lver()).isEqualTo(1);
-    assertThat(bench.writes()).containsExactly("W host 1: lver 2 mbal 2001 bal 0 owner 0/0/0 SHARED");
+    assertThat(bench.writes())
+        .containsExactly("W host 1: lver 2 mbal 2001 bal 0 owner 0/0/0 SHARED");
     assertThat(bench.host.pause().waits()).isEmpty();
   }
 
@@ -114,7 +121,8 @@ class OfferedShareTest {
     offer();
     take();
     atSource.release(ReleaseTerms.PLAIN).attempt();
-    PaxosHold hold = atDestination.convertToExclusive(false, bench.host.pause(), OwnerWait.Listener.SILENT);
+    PaxosHold hold =
+        atDestination.convertToExclusive(false, bench.host.pause(), OwnerWait.Listener.SILENT);
     assertThat(hold.lver()).isEqualTo(2);
   }
 
@@ -175,8 +183,12 @@ class OfferedShareTest {
   void retractsAMarkThatLandsLate() throws Exception {
     offer();
     TransferOutcome.Late late = new TransferOutcome.Late();
-    bench.host.store().fates(op -> op.write() ? new TransferOutcome.OnCommand(late) : TransferOutcome.DONE);
-    PendingRelease retract = catchThrowableOfType(AcquireException.class, this::take).retract().orElseThrow();
+    bench
+        .host
+        .store()
+        .fates(op -> op.write() ? new TransferOutcome.OnCommand(late) : TransferOutcome.DONE);
+    PendingRelease retract =
+        catchThrowableOfType(AcquireException.class, this::take).retract().orElseThrow();
     bench.host.store().fates(_ -> TransferOutcome.DONE);
     late.land();
     assertThat(bench.sector(1).mode().isShared()).isTrue();
@@ -188,7 +200,8 @@ class OfferedShareTest {
   void aRestartedDaemonDoesNotTakeAStalledSourceForARival() throws Exception {
     offerWithoutFreeingTheLeader();
     take();
-    PaxosHold resumed = bench.host.lease().resume(HoldMode.SHARED, bench.host.pause()).orElseThrow();
+    PaxosHold resumed =
+        bench.host.lease().resume(HoldMode.SHARED, bench.host.pause()).orElseThrow();
     assertThat(resumed.leader().isFree()).isTrue();
   }
 }

@@ -357,7 +357,8 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   }
 
   /**
-   * Runs a step on a thread of its own once in each period, and also whenever {@code hurry} is raised.
+   * Runs a step on a thread of its own once in each period, and also whenever {@code hurry} is
+   * raised.
    */
   private void repeat(String name, Duration period, Step step, Tasks.Signal hurry) {
     Threads.start(

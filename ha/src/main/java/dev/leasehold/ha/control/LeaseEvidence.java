@@ -59,7 +59,8 @@ public record LeaseEvidence(
     List<Member> liveSuccessors,
     boolean isLostUnrecorded) {
   /** The evidence of a guest whose leases were not read. */
-  static final LeaseEvidence NONE = new LeaseEvidence(List.of(), false, false, false, false, List.of(), false);
+  static final LeaseEvidence NONE =
+      new LeaseEvidence(List.of(), false, false, false, false, List.of(), false);
 
   /** What the holders of a lease have done since the recorded run. */
   enum LaterUse {
@@ -79,7 +80,8 @@ public record LeaseEvidence(
       Optional<UUID> guest = Optional.of(record.uuid());
       return state.holdersAfter(lease.lver()).stream()
           .filter(host -> !host.equals(record.run().member()))
-          .filter(host -> newestNote(host, lease).map(it -> it.guestUuid().equals(guest)).orElse(true))
+          .filter(
+              host -> newestNote(host, lease).map(it -> it.guestUuid().equals(guest)).orElse(true))
           .toList();
     }
 

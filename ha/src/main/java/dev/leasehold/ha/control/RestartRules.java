@@ -148,7 +148,8 @@ final class RestartRules {
   private Decision afterStop(Decision stopped) {
     Optional<Examination> examined = view.examinationOf(Optional.of(record));
     if (examined.filter(it -> it.fault().isEmpty()).isEmpty()) {
-      boolean wasLost = view.progress().last().filter(it -> it.reason() == LOST_UNRECORDED).isPresent();
+      boolean wasLost =
+          view.progress().last().filter(it -> it.reason() == LOST_UNRECORDED).isPresent();
       Decision meanwhile = wasLost ? lostUnrecorded() : stopped;
       return view.examination()
           .filter(Examination::hasFailed)

@@ -365,7 +365,10 @@ public final class GuestMover {
    */
   private Optional<String> awaitStart(GuestRecord left, Duration limit) {
     try {
-      if (await("another host to start " + name, deadline(limit), () -> hasFailed(left) || hasLeft(left))
+      if (await(
+              "another host to start " + name,
+              deadline(limit),
+              () -> hasFailed(left) || hasLeft(left))
           && !hasFailed(left)) {
         return Optional.empty();
       }
@@ -414,7 +417,9 @@ public final class GuestMover {
       return next.get().run().end() == End.ON_PURPOSE || there.state(uuid) == DomainState.RUNNING;
     } catch (LibvirtException e) {
       return !await(
-          "the start of " + name, deadline(SETTLED), () -> record().filter(next.get()::isSameRun).isEmpty());
+          "the start of " + name,
+          deadline(SETTLED),
+          () -> record().filter(next.get()::isSameRun).isEmpty());
     }
   }
 
@@ -600,7 +605,9 @@ public final class GuestMover {
     };
   }
 
-  /** Returns whether a condition has come true in time. A read that fails is repeated until then. */
+  /**
+   * Returns whether a condition has come true in time. A read that fails is repeated until then.
+   */
   private boolean await(String what, BooleanSupplier isLate, Condition condition)
       throws IOException {
     while (true) {

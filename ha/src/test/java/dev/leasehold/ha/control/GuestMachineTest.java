@@ -238,7 +238,9 @@ class GuestMachineTest {
     ballots = Map.of(DESTINATION.hostId(), 6L);
     liveness.putAll(Map.of(KVM1, FENCED, DESTINATION, DEAD));
     assertThat(decide().action()).isEqualTo(Action.RESTART);
-    assertThat(examine(0, hosts()).leases().untouched()).map(RecordedLease::lver).containsExactly(6L);
+    assertThat(examine(0, hosts()).leases().untouched())
+        .map(RecordedLease::lver)
+        .containsExactly(6L);
   }
 
   // ---- migrations ----
@@ -271,7 +273,10 @@ class GuestMachineTest {
     liveness.put(DESTINATION, DEAD);
     assertStaysDown(GuestReason.LOST_UNRECORDED);
 
-    notes = List.of(new HolderNote(true, false, 4, 1, 6, 0, 7, 0, "backup", Optional.empty(), "kvm4", "/web"));
+    notes =
+        List.of(
+            new HolderNote(
+                true, false, 4, 1, 6, 0, 7, 0, "backup", Optional.empty(), "kvm4", "/web"));
     assertStaysDown(GuestReason.PLAIN);
   }
 
@@ -384,7 +389,9 @@ class GuestMachineTest {
       states.put(
           lease,
           new LeaseEvidence.Reading(
-              new WithBallot(leader, unfinished, sharers, ballots), notes, LeaseEvidence.LaterUse.UNKNOWN));
+              new WithBallot(leader, unfinished, sharers, ballots),
+              notes,
+              LeaseEvidence.LaterUse.UNKNOWN));
     }
     return new Examination(
         nanos,

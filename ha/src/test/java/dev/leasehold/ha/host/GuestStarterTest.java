@@ -95,7 +95,9 @@ class GuestStarterTest implements Clock {
             .getBytes(StandardCharsets.UTF_8);
     GuestArchive archive =
         GuestArchive.of(Map.of(GuestArchive.RUNNING, new ByteArrayInputStream(xml)));
-    starter.prepare(new RecordWithArchive(LOST, archive), Origin.THIS_HOST, Optional.empty()).run(() -> false);
+    starter
+        .prepare(new RecordWithArchive(LOST, archive), Origin.THIS_HOST, Optional.empty())
+        .run(() -> false);
   }
 
   private HolderSnapshot holder(String guest) {

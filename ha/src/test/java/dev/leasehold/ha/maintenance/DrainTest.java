@@ -374,7 +374,13 @@ class DrainTest implements Drain.DrainPort {
     List<Offer> offers =
         List.of(offer(1, 500, checked), offer(2, 100, checked), offer(3, 70, checked));
     return Optional.of(
-            new FailoverFacts(all, offers, policies, it -> seemAlive || it.hostId() == 1, _ -> 0, SampleRecords.THEN))
+            new FailoverFacts(
+                all,
+                offers,
+                policies,
+                it -> seemAlive || it.hostId() == 1,
+                _ -> 0,
+                SampleRecords.THEN))
         .filter(_ -> hasHa);
   }
 

@@ -126,7 +126,8 @@ class GuestMoverTest implements Clock, Pause {
             "m1",
             ConfigFiles.of(ConfFile.empty("l"), ConfFile.empty("q")).config(),
             Optional.of(store),
-            new GuestMover.Ports(this, this, _ -> libvirt, () -> pace, home, _ -> {}, System.err::println))
+            new GuestMover.Ports(
+                this, this, _ -> libvirt, () -> pace, home, _ -> {}, System.err::println))
         .handOver(ON_KVM1, "kvm2", Optional::empty);
   }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.leases;
 
-import dev.leasehold.engine.resource.GrantedLease;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.engine.resource.GrantedLease;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.linux.HostName;
@@ -142,8 +142,7 @@ final class DiskHistory {
   void requireUnchangedSince(SavedMemory memory, Need lease, Optional<LastWriter> last)
       throws LeaseFailure {
     Optional<String> user =
-        last.filter(writer -> writer.since().isAfter(memory.written()))
-            .map(DiskHistory::describe);
+        last.filter(writer -> writer.since().isAfter(memory.written())).map(DiskHistory::describe);
     if (user.isEmpty()) {
       user = otherHolderSince(memory.written(), lease);
     }
@@ -208,7 +207,9 @@ final class DiskHistory {
     }
   }
 
-  /** Prepares {@link #requireNoOwnerSinceArrival} for leases that the source of a migration holds. */
+  /**
+   * Prepares {@link #requireNoOwnerSinceArrival} for leases that the source of a migration holds.
+   */
   void noteArrival(List<Need> leases) throws LeaseFailure {
     for (Need lease : leases) {
       try {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.leases;
 
-import dev.leasehold.ondisk.ShellWord;
-import java.util.function.Predicate;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.port.Processes;
@@ -22,6 +20,7 @@ import dev.leasehold.libvirt.leases.GuestLeases.Terms;
 import dev.leasehold.libvirt.leases.Handover.Role;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.ShellWord;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -34,6 +33,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
 
 /**
  * The QEMU process of one guest. This is the only class that compares the leases that a guest has
@@ -331,9 +331,7 @@ final class GuestHolder {
       if (atSource.isPresent()) {
         history.noteArrival(plan.getValue());
       }
-      atSource
-          .filter(_ -> Planner.isImage(plan.getKey()))
-          .ifPresent(imagesAtSource::add);
+      atSource.filter(_ -> Planner.isImage(plan.getKey())).ifPresent(imagesAtSource::add);
     }
     // libvirt does not say which disks it copies. If the source holds the leases of all images, the
     // migration would copy a disk onto itself.
@@ -410,7 +408,8 @@ final class GuestHolder {
    * Answers libvirt's request for one disk or lease element: libvirt is about to let QEMU open it,
    * or to start the guest's CPUs.
    *
-   * @return whether the guest did not have the disk or element before, or has not run with it yet. A disk that is being handed over is not new
+   * @return whether the guest did not have the disk or element before, or has not run with it yet.
+   *     A disk that is being handed over is not new
    * @throws LeaseFailure if libvirt must not continue
    */
   boolean acquire(Wanted asked) throws LeaseFailure {
@@ -518,8 +517,13 @@ final class GuestHolder {
     StoreWaits.Change take =
         isRepeated ->
             leases.take(
-                needs.listed().values().stream().filter(it -> !it.shared() || it.equals(asked)).toList(),
-                waiting(isRepeated && status.is(Operation.MIGRATION_IN) ? this::requireSource : staleProcessCheck(needs))
+                needs.listed().values().stream()
+                    .filter(it -> !it.shared() || it.equals(asked))
+                    .toList(),
+                waiting(
+                        isRepeated && status.is(Operation.MIGRATION_IN)
+                            ? this::requireSource
+                            : staleProcessCheck(needs))
                     .waitingForSameGuest(maxWait(needs))
                     .withShareEnough(migration.isHeld()));
     if (status.migrates()) {
@@ -666,7 +670,9 @@ final class GuestHolder {
     turn.lock();
     try {
       GuestNeeds needs = needs(status());
-      if (!needs.runs() || needs.status().filter(DomainStatus::migrates).isPresent() || migration.isHeld()) {
+      if (!needs.runs()
+          || needs.status().filter(DomainStatus::migrates).isPresent()
+          || migration.isHeld()) {
         return false;
       }
       List<Wanted> disks = needs.exclusive().stream().filter(this::isNewConflict).toList();
@@ -768,7 +774,8 @@ final class GuestHolder {
       takeOverWhatIsLeft(needs).ifPresent(failures::add);
     }
     boolean isDone = giveUpUnneeded(needs, role) && isRecorded && failures.isEmpty();
-    boolean waitsForPeer = role == Role.UNDECIDED || (role != Role.ARRIVING && sharesOwnDisk(needs));
+    boolean waitsForPeer =
+        role == Role.UNDECIDED || (role != Role.ARRIVING && sharesOwnDisk(needs));
     if (role == Role.OWNER && failures.isEmpty() && !waitsForPeer) {
       migration.release();
     }
@@ -883,7 +890,8 @@ final class GuestHolder {
 
   /**
    * Releases the offered leases that the destination of the migration shares by now. The
-   * destination takes its shares only when this process has made its images inactive. Only the destination's holder note proves a share, because its mark may still be retracted.
+   * destination takes its shares only when this process has made its images inactive. Only the
+   * destination's holder note proves a share, because its mark may still be retracted.
    */
   private void releaseWhatIsTaken(GuestNeeds needs) {
     held.release(

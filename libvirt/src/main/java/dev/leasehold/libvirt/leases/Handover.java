@@ -59,7 +59,8 @@ final class Handover {
   private record Outdated(DomainStatus status, Optional<Instant> written) {}
 
   /**
-   * @param hasDestination checks whether another host holds the guest's migration lease; its answer is empty if that is not known
+   * @param hasDestination checks whether another host holds the guest's migration lease; its answer
+   *     is empty if that is not known
    */
   Handover(Supplier<Optional<Boolean>> hasDestination) {
     this.hasDestination = hasDestination;

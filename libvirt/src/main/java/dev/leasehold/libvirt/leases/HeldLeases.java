@@ -173,7 +173,8 @@ final class HeldLeases {
   }
 
   /**
-   * Acquires all of these leases or none. Only the shares that a migration has offered are kept after a refusal, because their source may have left them by then.
+   * Acquires all of these leases or none. Only the shares that a migration has offered are kept
+   * after a refusal, because their source may have left them by then.
    *
    * @param sameGuest for how long to try again while another process of this guest has one of them
    * @return why they were refused, if they were
@@ -275,7 +276,9 @@ final class HeldLeases {
     List<Need> left = needs;
     while (!left.isEmpty()) {
       try {
-        manager.leases().convertAll(id, left.stream().map(Need::id).distinct().toList(), HoldMode.EXCLUSIVE);
+        manager
+            .leases()
+            .convertAll(id, left.stream().map(Need::id).distinct().toList(), HoldMode.EXCLUSIVE);
         return;
       } catch (LeaseException e) {
         List<Need> failed = left.stream().filter(it -> !meets(it)).toList();
@@ -333,8 +336,8 @@ final class HeldLeases {
     private Duration pause = FIRST_PAUSE;
 
     /**
-     * Pauses and returns true, unless the limit has passed since the first failure. On slow
-     * storage a limit other than zero grows by the time that a release takes there.
+     * Pauses and returns true, unless the limit has passed since the first failure. On slow storage
+     * a limit other than zero grows by the time that a release takes there.
      */
     boolean pauseWithin(Duration limit) {
       long now = clock.bootNanos();

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.leases;
 
-import dev.leasehold.storage.Reason;
 import dev.leasehold.cluster.AdditionalStores;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.engine.resource.LeaseHolder;
@@ -13,6 +12,7 @@ import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.storage.Reason;
 import java.util.Collection;
 import java.util.Optional;
 

@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.leases;
 
-import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
-import dev.leasehold.engine.RenewalRecord;
-import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
@@ -68,9 +65,9 @@ record StoreWaits(LeaseManager manager, DiskLeases.World world) {
           troubledAt = Optional.of(now);
         }
         long settling =
-            Duration.ofSeconds(store.map(LockspaceView::ioTimeout).orElse(0)).toNanos() * IO_TIMEOUTS;
-        if (troubledAt.filter(at -> now - at < settling).isEmpty()
-            || !isWanted.getAsBoolean()) {
+            Duration.ofSeconds(store.map(LockspaceView::ioTimeout).orElse(0)).toNanos()
+                * IO_TIMEOUTS;
+        if (troubledAt.filter(at -> now - at < settling).isEmpty() || !isWanted.getAsBoolean()) {
           throw e;
         }
         world.tasks().sleep(RETRY_DELAY);

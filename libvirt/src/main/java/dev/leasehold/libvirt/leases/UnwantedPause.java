@@ -15,7 +15,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -143,7 +142,8 @@ final class UnwantedPause {
   }
 
   /**
-   * Fails unless the daemon may resume the guest now. Call {@link #observe} first. Blocks on storage.
+   * Fails unless the daemon may resume the guest now. Call {@link #observe} first. Blocks on
+   * storage.
    *
    * @param own all leases that the guest needs exclusively
    * @throws LeaseFailure with the doubt, and what the administrator can do

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine.resource;
 
-import dev.leasehold.storage.Reason;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.spi.MemberLockspace;
 import dev.leasehold.lease.AcquireException;
@@ -11,6 +10,7 @@ import dev.leasehold.lease.PaxosHold;
 import dev.leasehold.lease.PaxosLease;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.storage.Reason;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
@@ -46,10 +46,7 @@ record ConvertCommand(
     return token.view();
   }
 
-  /**
-   * Converts leases in parallel. The caller has already begun a command for this
-   * holder.
-   */
+  /** Converts leases in parallel. The caller has already begun a command for this holder. */
   void convertAll(HolderId holder, List<ResourceId> ids, HoldMode mode) throws LeaseException {
     Queue<LeaseException> faults = new ConcurrentLinkedQueue<>();
     List<Runnable> jobs = new ArrayList<>();
@@ -86,7 +83,11 @@ record ConvertCommand(
         boolean isUntouched =
             mode == HoldMode.SHARED
                 && Reason.isNoAnswer(e)
-                && resource.open().flatMap(it -> it.lease().hold()).filter(it -> it.mode() != mode).isPresent();
+                && resource
+                    .open()
+                    .flatMap(it -> it.lease().hold())
+                    .filter(it -> it.mode() != mode)
+                    .isPresent();
         if (!isUntouched) {
           resource.conversionFailed(mode, e.retract().isPresent());
         }

@@ -408,7 +408,8 @@ public final class HolderCommands implements Leases {
   }
 
   @Override
-  public void convertAll(HolderId holder, List<ResourceId> resources, HoldMode mode) throws LeaseException {
+  public void convertAll(HolderId holder, List<ResourceId> resources, HoldMode mode)
+      throws LeaseException {
     try (Command _ = begin(holder, false)) {
       converter.convertAll(holder, resources, mode);
     } finally {

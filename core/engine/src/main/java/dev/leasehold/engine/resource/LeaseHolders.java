@@ -172,16 +172,14 @@ record LeaseHolders(EngineContext context, Consumer<LeaseException> unreadNote) 
         note.isPresent());
   }
 
-  private Optional<HolderNote> ownersNote(
-      LeaseDisk disk, LeaderRecord leader, Duration timeout) {
+  private Optional<HolderNote> ownersNote(LeaseDisk disk, LeaderRecord leader, Duration timeout) {
     return leader
         .geometry()
         .flatMap(sizes -> note(disk, sizes, sizes.noteOffset(), timeout))
         .filter(found -> found.describes(leader));
   }
 
-  private Optional<HolderNote> note(
-      LeaseDisk disk, Geometry sizes, long at, Duration timeout) {
+  private Optional<HolderNote> note(LeaseDisk disk, Geometry sizes, long at, Duration timeout) {
     LeaseArea area = new LeaseArea(disk.store(), disk.offset(), sizes);
     try {
       return area.readRecord(at, timeout, HolderNote::decode);

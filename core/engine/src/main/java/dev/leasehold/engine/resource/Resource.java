@@ -57,7 +57,10 @@ final class Resource {
     NONE,
     /** A conversion failed and is being undone; the lease keeps its old mode. */
     BEING_UNDONE,
-    /** The lease is between the two modes on the disk; a release repairs that, and so does a conversion to exclusive mode, which is a new ballot. */
+    /**
+     * The lease is between the two modes on the disk; a release repairs that, and so does a
+     * conversion to exclusive mode, which is a new ballot.
+     */
     TWO_MODES
   }
 
@@ -456,7 +459,9 @@ final class Resource {
       if (mode == wanted) {
         throw ErrorCode.EALREADY.fault(name + " is held in that mode already");
       }
-      if (state != ResourceState.HELD || conversionFault == ConversionFault.BEING_UNDONE || lostOnDisk) {
+      if (state != ResourceState.HELD
+          || conversionFault == ConversionFault.BEING_UNDONE
+          || lostOnDisk) {
         throw ErrorCode.EAGAIN.fault(name + ": another conversion is under way");
       }
       // Unlike sanlock, which forgets the sharers on its own host

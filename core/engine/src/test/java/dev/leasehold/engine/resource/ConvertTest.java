@@ -170,7 +170,8 @@ class ConvertTest {
           world.pass(1);
           world.storage.once(op -> op.writes(World.path("a"), 0), Fault.EIO);
           fails(ErrorCode.EIO, () -> convert(host, holder, HoldMode.SHARED));
-          other.granted(arriving, AcquireOptions.DEFAULT.with(AcquireOptions.Choice.OFFERED), shared("a"));
+          other.granted(
+              arriving, AcquireOptions.DEFAULT.with(AcquireOptions.Choice.OFFERED), shared("a"));
           fails(ErrorCode.EAGAIN, () -> convert(host, holder, HoldMode.EXCLUSIVE));
           other.release(arriving, "a");
           convert(host, holder, HoldMode.EXCLUSIVE);

@@ -28,7 +28,8 @@ class FileCalls {
   private static final int SCSI_SECONDS = 8;
 
   int open(String path, int flags, int mode) {
-    return answered(FileCredentials.reach(() -> FileSystemCalls.open(path, flags, mode), -Errno.EPERM));
+    return answered(
+        FileCredentials.reach(() -> FileSystemCalls.open(path, flags, mode), -Errno.EPERM));
   }
 
   int close(int fd) {
@@ -77,8 +78,9 @@ class FileCalls {
 
   /** The status of the file at a path. */
   StatResult statusOf(String path, Freshness freshness) {
-    return answered(FileCredentials.reach(
-        () -> Statx.ofPath(path, freshness), new StatResult.Failed(Errno.EPERM)));
+    return answered(
+        FileCredentials.reach(
+            () -> Statx.ofPath(path, freshness), new StatResult.Failed(Errno.EPERM)));
   }
 
   /** Logical sector size of an open block device. */
@@ -101,7 +103,8 @@ class FileCalls {
 
   /** Sets the owner and group of an open file; -1 leaves an id as it is. */
   int setOwner(int fd, int uid, int gid) {
-    return answered(FileCredentials.reach(() -> FileSystemCalls.fchown(fd, uid, gid), -Errno.EPERM));
+    return answered(
+        FileCredentials.reach(() -> FileSystemCalls.fchown(fd, uid, gid), -Errno.EPERM));
   }
 
   int sync(int fd) {
@@ -109,7 +112,8 @@ class FileCalls {
   }
 
   int link(String existing, String name) {
-    return answered(FileCredentials.reach(() -> FileSystemCalls.link(existing, name), -Errno.EPERM));
+    return answered(
+        FileCredentials.reach(() -> FileSystemCalls.link(existing, name), -Errno.EPERM));
   }
 
   int unlink(String path) {
@@ -117,12 +121,14 @@ class FileCalls {
   }
 
   int renameNoReplace(String from, String to) {
-    return answered(FileCredentials.reach(() -> FileSystemCalls.renameNoReplace(from, to), -Errno.EPERM));
+    return answered(
+        FileCredentials.reach(() -> FileSystemCalls.renameNoReplace(from, to), -Errno.EPERM));
   }
 
   /** Next entries of an open directory as {@code struct linux_dirent64}; 0 at the end. */
   long entries(int fd, MemorySegment buffer) {
-    return answered(FileCredentials.reach(() -> FileSystemCalls.getdents(fd, buffer), (long) -Errno.EPERM));
+    return answered(
+        FileCredentials.reach(() -> FileSystemCalls.getdents(fd, buffer), (long) -Errno.EPERM));
   }
 
   private static <T> T answered(T result) {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux.io;
 
-import dev.leasehold.linux.ffi.StatResult;
 import dev.leasehold.linux.FileCredentials;
 import dev.leasehold.linux.ffi.Descriptor;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileStatus;
 import dev.leasehold.linux.ffi.OpenFlags;
+import dev.leasehold.linux.ffi.StatResult;
 import dev.leasehold.linux.ffi.Statx.Freshness;
 import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.StorageException;
@@ -99,11 +99,14 @@ final class Opener {
    */
   private StatResult lookUp(String path) {
     StatResult cached = io.calls().statusOf(path, Freshness.CACHED);
-    if (!(cached instanceof StatResult.Failed(int errno) && errno == Errno.ENOENT) || !path.startsWith("/")) {
+    if (!(cached instanceof StatResult.Failed(int errno) && errno == Errno.ENOENT)
+        || !path.startsWith("/")) {
       return cached;
     }
     StatResult directory = io.calls().statusOf(LinuxStorage.directory(path), Freshness.FRESH);
-    return directory instanceof StatResult.Ok ? io.calls().statusOf(path, Freshness.CACHED) : directory;
+    return directory instanceof StatResult.Ok
+        ? io.calls().statusOf(path, Freshness.CACHED)
+        : directory;
   }
 
   /**

@@ -20,10 +20,9 @@ import static dev.leasehold.libvirt.virtlockd.server.GuestState.SWITCHING_OVER;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.cluster.naming.LeaseName;
-import java.util.concurrent.atomic.AtomicBoolean;
 import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.libvirt.virtlockd.rpc.LockCall;
 import dev.leasehold.libvirt.virtlockd.rpc.RpcError;
 import dev.leasehold.ondisk.LeaseException;
@@ -39,6 +38,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -443,7 +443,12 @@ class LeasesOfProcessesTest {
     Qemu source = Qemu.on(one, "outlived").boot(disk);
     Qemu destination = destination("outlived", disk);
     source.end();
-    eventually("true", () -> String.valueOf(one.manager.leases().snapshot().leases().stream().noneMatch(it -> it.diskPath().orElse("").equals(disk))));
+    eventually(
+        "true",
+        () ->
+            String.valueOf(
+                one.manager.leases().snapshot().leases().stream()
+                    .noneMatch(it -> it.diskPath().orElse("").equals(disk))));
     AtomicBoolean _ = failOnce(two, disk);
     assertThat(destination.is(RECEIVED, disk).acquire(disk)).contains("memory state may be stale");
   }
@@ -456,7 +461,8 @@ class LeasesOfProcessesTest {
     switchOver(source, disk);
     source.is(RUNNING, disk).awaitHolds(disk, EXCLUSIVE);
     ResourceLocation lease = two.cluster.store().address().lease(LeaseName.ofPath(disk));
-    eventually("true", () -> String.valueOf(two.manager.leases().whoHolds(lease).getFirst().sinceExact()));
+    eventually(
+        "true", () -> String.valueOf(two.manager.leases().whoHolds(lease).getFirst().sinceExact()));
     source.end();
     assertThat(destination.is(RECEIVED, disk).acquire(disk)).contains("was taken back");
   }
@@ -472,7 +478,8 @@ class LeasesOfProcessesTest {
   /** Lets the next opening of a disk's lease time out, and tells whether that has happened. */
   private static AtomicBoolean failOnce(TestHost host, String disk) {
     AtomicBoolean hasFailed = new AtomicBoolean();
-    host.unanswered.set(path -> path.endsWith(LeaseName.ofPath(disk)) && !hasFailed.getAndSet(true));
+    host.unanswered.set(
+        path -> path.endsWith(LeaseName.ofPath(disk)) && !hasFailed.getAndSet(true));
     return hasFailed;
   }
 

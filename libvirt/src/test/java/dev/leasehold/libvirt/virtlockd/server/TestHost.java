@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.virtlockd.server;
 
-import java.util.function.Predicate;
-import java.util.concurrent.atomic.AtomicReference;
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.cluster.PromiseNetwork;
@@ -45,6 +43,8 @@ import java.util.OptionalInt;
 import java.util.SplittableRandom;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
 
 /**
  * A host with the virtlockd socket on the real ports but a {@link FastClock}, without a watchdog.

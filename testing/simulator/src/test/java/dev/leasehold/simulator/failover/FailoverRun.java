@@ -281,7 +281,10 @@ public final class FailoverRun implements World.Driver {
                   daemon,
                   guest,
                   "virsh migrate",
-                  () -> daemon.libvirt().receive(running.get(), isPersistent, SimLibvirt.MigrationStep.END)));
+                  () ->
+                      daemon
+                          .libvirt()
+                          .receive(running.get(), isPersistent, SimLibvirt.MigrationStep.END)));
     } else {
       writeFirmware(guest); // A guest changes its TPM in the last moment of a shutdown.
       running.get().end(choice < 9 ? End.ON_PURPOSE : End.CRASHED);

@@ -170,7 +170,8 @@ final class Qemu {
   void startCpus(Vm.Start how) {
     hasMigrated = how == Vm.Start.MIGRATION;
     hasStartedUnrecorded =
-        !hasMigrated && guest().stored().filter(this::isOf).isEmpty()
+        !hasMigrated
+            && guest().stored().filter(this::isOf).isEmpty()
             && (leases.isEmpty() || guest().stored().flatMap(it -> it.guest().unfit()).isPresent());
     inMemoryOnly = Optional.empty();
     phase = Phase.STARTING;

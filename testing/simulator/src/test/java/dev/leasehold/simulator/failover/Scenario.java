@@ -271,8 +271,7 @@ public final class Scenario implements World.Driver {
 
   /** Waits until all guests run. The log is dropped, because its order depends on each I/O. */
   private void awaitGuests(long seconds) {
-    world.awaitProgress(
-        Duration.ofSeconds(seconds), guest -> guest.running().isEmpty());
+    world.awaitProgress(Duration.ofSeconds(seconds), guest -> guest.running().isEmpty());
     heard.clear();
   }
 
@@ -398,7 +397,8 @@ public final class Scenario implements World.Driver {
         FailoverHost target = host(operands.get(1));
         Qemu source = running.get();
         SimLibvirt.MigrationStep last =
-            SimLibvirt.MigrationStep.valueOf(value(operands, "until").orElse("end").toUpperCase(Locale.ROOT));
+            SimLibvirt.MigrationStep.valueOf(
+                value(operands, "until").orElse("end").toUpperCase(Locale.ROOT));
         await(
             target,
             () ->

@@ -39,7 +39,6 @@ final class SharedRecords implements GuestRecords {
   /** The replacement of a file writes it, flushes it, renames it, and flushes its directory. */
   private static final int WRITES_OF_RECORD = 4;
 
-
   /** The record that a write has replaced, which the caches of other hosts may still have. */
   private record Replaced(Optional<RecordWithArchive> before, FailoverHost writer, long at) {}
 

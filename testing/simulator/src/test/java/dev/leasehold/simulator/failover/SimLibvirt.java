@@ -159,8 +159,12 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
    *
    * @param isPersistent whether the guest is defined here, too
    */
-  void receive(Qemu source, boolean isPersistent, MigrationStep last) throws IOException, LeaseException {
-    if (!source.runs() || source.leases().isEmpty() || source.host().equals(host) || daemon.watch().member().isEmpty()) {
+  void receive(Qemu source, boolean isPersistent, MigrationStep last)
+      throws IOException, LeaseException {
+    if (!source.runs()
+        || source.leases().isEmpty()
+        || source.host().equals(host)
+        || daemon.watch().member().isEmpty()) {
       throw new IOException("the migration cannot begin");
     }
     byHand(source.guest(), () -> migrate(source, isPersistent, last));
@@ -203,7 +207,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     }
   }
 
-  private void migrate(Qemu source, boolean isPersistent, MigrationStep last) throws IOException, LeaseException {
+  private void migrate(Qemu source, boolean isPersistent, MigrationStep last)
+      throws IOException, LeaseException {
     SimDaemon from = source.host().daemon().orElseThrow();
     Vm guest = source.guest();
     Map<FirmwareKind, HostFiles.FirmwareFile> state =
@@ -213,7 +218,9 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     source.enter(Qemu.Phase.LEAVING);
     guest.isTakenInHand();
     List<ResourceId> leases = guest.disks().stream().map(it -> it.lease().id()).toList();
-    from.spawn("offer", () -> from.manager().leases().convertAll(source.holder(), leases, HoldMode.SHARED));
+    from.spawn(
+        "offer",
+        () -> from.manager().leases().convertAll(source.holder(), leases, HoldMode.SHARED));
     if (last == MigrationStep.OFFER) {
       return;
     }
@@ -224,7 +231,10 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
           qemu,
           () -> {
             daemon.gate(qemu, gate -> gate.arrives(qemu.named()));
-            acquire(qemu, HoldMode.SHARED, AcquireOptions.DEFAULT.with(AcquireOptions.Choice.OFFERED).waitingUpTo(HANDOVER));
+            acquire(
+                qemu,
+                HoldMode.SHARED,
+                AcquireOptions.DEFAULT.with(AcquireOptions.Choice.OFFERED).waitingUpTo(HANDOVER));
             // This check stands for the migration lease, which keeps other starts off the disks.
             if (!guest.lastRun().equals(Optional.of(source))) {
               throw new IOException("the guest has been started elsewhere");
@@ -268,7 +278,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   private boolean tryToConvert(Qemu qemu, Vm.Disk disk) {
     Leases leases = daemon.manager().leases();
     try {
-      if (leases.whoHolds(disk.lease()).stream().anyMatch(it -> !it.local() && it.alive().orElse(false))) {
+      if (leases.whoHolds(disk.lease()).stream()
+          .anyMatch(it -> !it.local() && it.alive().orElse(false))) {
         return false;
       }
       leases.convertAll(qemu.holder(), List.of(disk.lease().id()), HoldMode.EXCLUSIVE);
@@ -384,10 +395,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     List<LeaseRequest> requests =
         qemu.guest().disks().stream()
             .map(
-                disk ->
-                    LeaseRequest.of(disk.lease(), mode)
-                        .forDisk(disk.name())
-                        .creating(CREATION))
+                disk -> LeaseRequest.of(disk.lease(), mode).forDisk(disk.name()).creating(CREATION))
             .toList();
     switch (daemon
         .manager()

@@ -486,7 +486,8 @@ final class Vm {
     Set<GuestReason> doubts = EnumSet.of(GuestReason.TOO_OFTEN, GuestReason.RECORD_UNFIT);
     // A late write can replace the record that explained the leases of a failed restart.
     if (mayHaveLostEvidence || world.records().wasSetBack(uuid)) {
-      doubts.addAll(Set.of(GuestReason.DISKS_USED, GuestReason.DISKS_CHANGING, GuestReason.LOST_UNRECORDED));
+      doubts.addAll(
+          Set.of(GuestReason.DISKS_USED, GuestReason.DISKS_CHANGING, GuestReason.LOST_UNRECORDED));
     }
     if (last.filter(Qemu::hasArrivedUnrecorded).isPresent()) {
       doubts.add(GuestReason.LOST_UNRECORDED);
