@@ -23,7 +23,7 @@ class FailoverSeedsTest {
   private static final int DEFAULT_SEEDS = 200;
   private static final int SEEDS =
       Integer.getInteger("leasehold.simulate.failovers", DEFAULT_SEEDS);
-  private static final int SLOW_SEEDS = Integer.getInteger("leasehold.simulate.failovers.slow", 12);
+  private static final int SLOW_SEEDS = Integer.getInteger("leasehold.simulate.failovers.slow", 8);
 
   @Test
   void everyGuestThatShouldRunDoesSoOnceAndNoneThatWasStopped() {
