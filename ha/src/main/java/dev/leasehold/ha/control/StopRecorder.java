@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.cluster.LeaseVersion.WithBallot;
+import dev.leasehold.lease.Member;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
@@ -40,6 +42,12 @@ final class StopRecorder {
    * small files for a second.
    */
   private static final Duration CACHED_RECORD = Duration.ofSeconds(2);
+
+  /**
+   * On slow storage, the destination of a migration gets the time of so many reads and writes to
+   * take the leases over and to write its record.
+   */
+  private static final int ARRIVAL_TRANSFERS = 100;
 
   private final Ports ports;
   private final GuestLedger ledger;
@@ -266,33 +274,38 @@ final class StopRecorder {
   }
 
   /**
-   * Whether the guest has just migrated, so that its new host may have written a record that this
-   * host does not see yet. Recording the end would replace that record, and the guest would count
+   * Whether the guest has just migrated, so that its new host may be writing a record, or may have written a record that this host does not see yet. Recording the end would replace that record, and the guest would count
    * as stopped on purpose: it would not fail over. The lease tells, because no cache has it.
    */
   private boolean mayHaveNewerRecord(GuestRecord record, GuestNote.Ending ending) {
     Instant now = ports.clock().wallTime();
-    boolean hasJustEnded =
-        ending
-            .at()
-            .filter(at -> Duration.between(at, now).abs().compareTo(CACHED_RECORD) < 0)
-            .isPresent();
-    if (!hasJustEnded || ending.cause().end() != End.ON_PURPOSE || record.leases().isEmpty()) {
+    Duration limit = ports.cluster().extended(CACHED_RECORD, ARRIVAL_TRANSFERS);
+    Duration age = ending.at().map(at -> Duration.between(at, now).abs()).orElse(limit);
+    if (age.compareTo(limit) >= 0 || ending.cause().end() != End.ON_PURPOSE || record.leases().isEmpty()) {
       return false;
     }
     GuestRecord.RecordedLease lease = record.leases().getFirst();
+    Member own = record.run().member();
     try {
-      return ports
-          .cluster()
-          .wholeLease(lease.name())
-          .filter(
-              it ->
-                  !it.leader().owner().equals(record.run().member())
-                      || it.wasAskedForAfter(lease.lver(), record.run().member()))
-          .isPresent();
+      Optional<WithBallot> taken =
+          ports
+              .cluster()
+              .wholeLease(lease.name())
+              .filter(it -> !it.leader().owner().equals(own) || it.wasAskedForAfter(lease.lver(), own));
+      // A start on another host must not wait for long, because it needs the final firmware state.
+      return taken.isPresent()
+          && (age.compareTo(CACHED_RECORD) < 0 || isAtDestination(lease, taken.get()));
     } catch (IOException e) {
       return true; // In a moment the end is recorded without the lease.
     }
+  }
+
+  /** Whether a later holder has a lease, and has got it as a share, as in a migration. */
+  private boolean isAtDestination(GuestRecord.RecordedLease lease, WithBallot state) throws IOException {
+    return !state.holdersAfter(lease.lver()).isEmpty()
+        && (!state.sharers().isEmpty()
+            || ports.cluster().notes(lease.name()).stream()
+                .anyMatch(it -> it.shared() && it.lver() > lease.lver()));
   }
 
   /** Returns the record with the end of its run. Forged leases then cannot restart the guest. */
