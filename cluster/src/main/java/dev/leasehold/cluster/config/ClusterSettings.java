@@ -144,12 +144,17 @@ public record ClusterSettings(
    */
   public static ClusterSettings remembered(Records memory, String store) {
     try {
-      Optional<Fields> copy =
-          memory.read(RECORD, KIND).filter(it -> it.all(STORE_FIELD).contains(store));
-      return copy.isEmpty() ? NONE : of(copy.get()).withMutesOf(copy.get());
+      return readCopy(memory, store);
     } catch (IOException e) {
       return NONE; // The daemon rewrites the copy, or reports why it cannot.
     }
+  }
+
+  /** Like {@link #remembered}, but fails if the copy is damaged or cannot be read. */
+  public static ClusterSettings readCopy(Records memory, String store) throws IOException {
+    Optional<Fields> copy =
+        memory.read(RECORD, KIND).filter(it -> it.all(STORE_FIELD).contains(store));
+    return copy.isEmpty() ? NONE : of(copy.get()).withMutesOf(copy.get());
   }
 
   /** Saves these settings as this host's copy, from which its next daemon starts. */

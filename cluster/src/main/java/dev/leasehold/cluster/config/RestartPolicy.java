@@ -45,9 +45,10 @@ public record RestartPolicy(Scope guests, List<String> first, int reserve, boole
     return isOn() ? following(ClusterSettings.remembered(memory, store)) : this;
   }
 
-  private RestartPolicy following(ClusterSettings settings) {
+  /** Like {@link #following(Records, String)}, for a copy that has been read. */
+  public RestartPolicy following(ClusterSettings settings) {
     Scope set = Scope.of(settings.restartGuests().orElse("none"));
-    return set == Scope.NONE ? this : new RestartPolicy(set, first, reserve, optsOut);
+    return !isOn() || set == Scope.NONE ? this : new RestartPolicy(set, first, reserve, optsOut);
   }
 
   /** Whether failover is enabled on this host. */

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
  * as the storage does, and must be called on a platform thread.
  */
 public final class ImageProbe {
-  /** The result of {@link #inodeOf} for a name that leads to no file. */
+  /** The {@link ImageAccess#inode} of a name that leads to no file. */
   public static final long MISSING = -Errno.ENOENT;
 
   private static final int MAX_DESCRIPTORS = 4096;
@@ -25,17 +25,23 @@ public final class ImageProbe {
   private ImageProbe() {}
 
   /**
-   * Returns the inode number to which a name leads now, {@link #MISSING}, or another negative
-   * errno.
+   * What a user finds at the path of an image.
+   *
+   * @param inode the inode number, {@link ImageProbe#MISSING}, or another negative errno
+   * @param isDenied whether the user is denied to read or to write it; false if that is not known
    */
-  public static long inodeOf(String path, FileCredentials user) {
+  public record ImageAccess(long inode, boolean isDenied) {}
+
+  /** Returns what a user finds at a path now. */
+  public static ImageAccess access(String path, FileCredentials user) {
     return user.get(
         () -> {
           // NFS caches names until it sees that their directory has changed.
           long _ = Statx.refresh(path.substring(0, path.lastIndexOf('/') + 1));
-          return Statx.refresh(path);
+          long inode = Statx.refresh(path);
+          return new ImageAccess(inode, FileSystemCalls.checkReadAndWrite(path) == -Errno.EACCES);
         },
-        (long) -Errno.EPERM);
+        new ImageAccess(-Errno.EPERM, false));
   }
 
   /** Whether a process has a file with this inode number open, or has ended. */
@@ -47,16 +53,6 @@ public final class ImageProbe {
     } catch (IOException | UncheckedIOException e) {
       return true;
     }
-  }
-
-  /** Whether a user is denied to read or to write a file. False if that cannot be found out. */
-  public static boolean isDenied(String path, FileCredentials user) {
-    return user.get(
-        () -> {
-          long _ = Statx.refresh(path);
-          return FileSystemCalls.checkReadAndWrite(path) == -Errno.EACCES;
-        },
-        false);
   }
 
   /**

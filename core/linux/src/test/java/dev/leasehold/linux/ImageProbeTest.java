@@ -45,7 +45,7 @@ class ImageProbeTest {
     assertThat(isDenied(0, 0, 0660)).as("root's image").isTrue();
     assertThat(isDenied(0, 0, 0644)).as("only readable").isTrue();
     assertThat(isDenied(0, 0, 0622)).as("only writable").isTrue();
-    assertThat(ImageProbe.isDenied(directory + "/missing", QEMU)).isFalse();
+    assertThat(ImageProbe.access(directory + "/missing", QEMU).isDenied()).isFalse();
   }
 
   private boolean isDenied(int uid, int gid, int mode) throws IOException {
@@ -53,6 +53,6 @@ class ImageProbeTest {
     Files.setAttribute(image, "unix:uid", uid);
     Files.setAttribute(image, "unix:gid", gid);
     Files.setAttribute(image, "unix:mode", mode);
-    return ImageProbe.isDenied(image.toString(), QEMU);
+    return ImageProbe.access(image.toString(), QEMU).isDenied();
   }
 }

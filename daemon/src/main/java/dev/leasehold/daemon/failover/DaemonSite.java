@@ -4,6 +4,7 @@ package dev.leasehold.daemon.failover;
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.ParsedFiles;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.state.RecordDirectory;
@@ -23,7 +24,9 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.report.ProblemText;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -39,6 +42,9 @@ final class DaemonSite implements Ports.DaemonPort {
   /** This host's copy of the cluster's settings. */
   private final Records memory;
 
+  private final Path copyFile;
+  private final ParsedFiles<ClusterSettings> copies = new ParsedFiles<>(InstantSource.system());
+
   private volatile RestartPolicy haDefault;
   private volatile FailoverService.Fencing fence = (_, _) -> {};
 
@@ -47,9 +53,9 @@ final class DaemonSite implements Ports.DaemonPort {
     this.config = config;
     this.fitness = fitness;
     this.cluster = cluster;
-    this.memory =
-        RecordDirectory.readableByAll(
-            context.environment().stateDirectory().resolve(ClusterSettings.MEMORY));
+    Path directory = context.environment().stateDirectory().resolve(ClusterSettings.MEMORY);
+    this.memory = RecordDirectory.readableByAll(directory);
+    this.copyFile = directory.resolve(ClusterSettings.RECORD);
     this.haDefault = config.restarts();
   }
 
@@ -74,9 +80,15 @@ final class DaemonSite implements Ports.DaemonPort {
    */
   @Override
   public RestartPolicy haDefault() {
-    RestartPolicy next = haDefault.following(memory, config.store().path());
-    haDefault = next;
-    return next;
+    try {
+      ClusterSettings copy =
+          copies.read(copyFile, _ -> ClusterSettings.readCopy(memory, config.store().path()));
+      RestartPolicy next = haDefault.following(copy);
+      haDefault = next;
+      return next;
+    } catch (IOException e) {
+      return haDefault; // The daemon rewrites the copy, or reports why it cannot.
+    }
   }
 
   @Override

@@ -325,11 +325,12 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   }
 
   /**
-   * Each action gets a thread at once, because any other action may hang on its guest's storage.
+   * Each action gets a thread at once, because any other action may hang on its guest's storage. A
+   * few threads stay for the routine comparisons, because starting a thread is costly.
    */
   private static Executor actionThreads() {
     return new ThreadPoolExecutor(
-        0,
+        4,
         Integer.MAX_VALUE,
         5,
         TimeUnit.SECONDS,

@@ -73,18 +73,14 @@ final class ImageAlarms {
     List<Problem> found = new ArrayList<>();
     for (Image image : images) {
       FileCredentials.ofProcess(image.pid())
-          .flatMap(
-              user ->
-                  isRemoved(image, ImageProbe.inodeOf(image.path(), user))
-                      ? Optional.of(ProblemKind.IMAGE_REMOVED.problem())
-                      : denial(image, user))
+          .flatMap(user -> problemOf(image, user))
           .map(image::named)
           .ifPresent(found::add);
     }
     return found;
   }
 
-  /** Judges an image by the present result of {@link ImageProbe#inodeOf}. */
+  /** Judges an image by its present {@link ImageProbe.ImageAccess#inode}. */
   boolean isRemoved(Image image, long inode) {
     // If an earlier daemon has reported the image as removed, the file at its path may be a
     // replacement. So that file's inode must not be taken for the original's.
@@ -107,9 +103,13 @@ final class ImageAlarms {
     return false;
   }
 
-  private static Optional<Problem> denial(Image image, FileCredentials user) {
+  private Optional<Problem> problemOf(Image image, FileCredentials user) {
+    ImageProbe.ImageAccess access = ImageProbe.access(image.path(), user);
+    if (isRemoved(image, access.inode())) {
+      return Optional.of(ProblemKind.IMAGE_REMOVED.problem());
+    }
     return Optional.of(image.path())
-        .filter(disk -> ImageProbe.isDenied(disk, user))
+        .filter(_ -> access.isDenied())
         // A local file stays writable through an open descriptor.
         .filter(disk -> Sharing.ofFile(disk) != Sharing.LOCAL)
         .map(disk -> "chown -h " + Account.name(user.uid()) + " " + ShellWord.of(disk))

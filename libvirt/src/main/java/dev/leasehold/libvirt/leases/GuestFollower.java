@@ -123,8 +123,7 @@ final class GuestFollower implements AutoCloseable {
   /** The current problems with the leases of live guests. */
   List<DiskLeases.LeaseProblem> problems() {
     return followed.values().stream()
-        .filter(follow -> follow.holder.alive())
-        .flatMap(Follow::problems)
+        .flatMap(follow -> follow.problems().filter(_ -> follow.holder.alive()))
         .toList();
   }
 
