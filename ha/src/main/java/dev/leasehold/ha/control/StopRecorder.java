@@ -2,7 +2,6 @@
 package dev.leasehold.ha.control;
 
 import dev.leasehold.cluster.LeaseVersion.WithBallot;
-import dev.leasehold.lease.Member;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
@@ -14,6 +13,7 @@ import dev.leasehold.ha.record.GuestRecord.Run;
 import dev.leasehold.ha.record.GuestRecord.Traits;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.RunId;
+import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.domain.Hardware;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.ShellWord;
@@ -274,14 +274,18 @@ final class StopRecorder {
   }
 
   /**
-   * Whether the guest has just migrated, so that its new host may be writing a record, or may have written a record that this host does not see yet. Recording the end would replace that record, and the guest would count
-   * as stopped on purpose: it would not fail over. The lease tells, because no cache has it.
+   * Whether the guest has just migrated, so that its new host may be writing a record, or may have
+   * written a record that this host does not see yet. Recording the end would replace that record,
+   * and the guest would count as stopped on purpose: it would not fail over. The lease tells,
+   * because no cache has it.
    */
   private boolean mayHaveNewerRecord(GuestRecord record, GuestNote.Ending ending) {
     Instant now = ports.clock().wallTime();
     Duration limit = ports.cluster().extended(CACHED_RECORD, ARRIVAL_TRANSFERS);
     Duration age = ending.at().map(at -> Duration.between(at, now).abs()).orElse(limit);
-    if (age.compareTo(limit) >= 0 || ending.cause().end() != End.ON_PURPOSE || record.leases().isEmpty()) {
+    if (age.compareTo(limit) >= 0
+        || ending.cause().end() != End.ON_PURPOSE
+        || record.leases().isEmpty()) {
       return false;
     }
     GuestRecord.RecordedLease lease = record.leases().getFirst();
@@ -291,7 +295,8 @@ final class StopRecorder {
           ports
               .cluster()
               .wholeLease(lease.name())
-              .filter(it -> !it.leader().owner().equals(own) || it.wasAskedForAfter(lease.lver(), own));
+              .filter(
+                  it -> !it.leader().owner().equals(own) || it.wasAskedForAfter(lease.lver(), own));
       // A start on another host must not wait for long, because it needs the final firmware state.
       return taken.isPresent()
           && (age.compareTo(CACHED_RECORD) < 0 || isAtDestination(lease, taken.get()));
@@ -301,7 +306,8 @@ final class StopRecorder {
   }
 
   /** Whether a later holder has a lease, and has got it as a share, as in a migration. */
-  private boolean isAtDestination(GuestRecord.RecordedLease lease, WithBallot state) throws IOException {
+  private boolean isAtDestination(GuestRecord.RecordedLease lease, WithBallot state)
+      throws IOException {
     return !state.holdersAfter(lease.lver()).isEmpty()
         && (!state.sharers().isEmpty()
             || ports.cluster().notes(lease.name()).stream()
