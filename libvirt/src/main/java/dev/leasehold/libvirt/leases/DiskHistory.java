@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.leases;
 
+import java.nio.charset.StandardCharsets;
+import java.net.URLEncoder;
+import java.util.stream.Collectors;
+import java.util.regex.Pattern;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.store.Claim;
@@ -39,6 +43,9 @@ final class DiskHistory {
   private static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
 
+  /** A line of {@link #memo}. */
+  private static final Pattern ARRIVAL = Pattern.compile("(?m)^arrival (\\S+) (\\d{1,18})$");
+
   private final GuestServices services;
   private final LeaseManager manager;
   private final Guest guest;
@@ -61,14 +68,26 @@ final class DiskHistory {
   private final Map<ResourceId, LastWriter> beforeOffer = new ConcurrentHashMap<>();
 
   /** The version of each lease that the source had when the migration to this process began. */
-  private final Map<ResourceId, Long> atArrival = new ConcurrentHashMap<>();
+  private final Map<String, Long> atArrival = new ConcurrentHashMap<>();
 
-  DiskHistory(GuestServices services, Guest guest, HolderId holder, ProcessId process) {
+  DiskHistory(GuestServices services, Guest guest, HolderId holder, ProcessId process, String memo) {
     this.services = services;
     this.manager = services.manager();
     this.guest = guest;
     this.holder = holder;
     this.process = process;
+    ARRIVAL.matcher(memo).results().forEach(it -> atArrival.put(it.group(1), Long.valueOf(it.group(2))));
+  }
+
+  /** Returns the lines that the next daemon must find in the guest's memo. */
+  String memo() {
+    return atArrival.entrySet().stream()
+        .map(it -> "arrival " + it.getKey() + " " + it.getValue() + "\n")
+        .collect(Collectors.joining());
+  }
+
+  private static String keyOf(ResourceId lease) {
+    return URLEncoder.encode(lease.toString(), StandardCharsets.UTF_8);
   }
 
   /**
@@ -213,7 +232,7 @@ final class DiskHistory {
   void noteArrival(List<Need> leases) throws LeaseFailure {
     for (Need lease : leases) {
       try {
-        atArrival.put(lease.id(), manager.leases().readResource(lease.where()).lver());
+        atArrival.put(keyOf(lease.id()), manager.leases().readResource(lease.where()).lver());
       } catch (LeaseException e) {
         Refusals.requireAnswer(lease.described(), e);
       }
@@ -227,7 +246,7 @@ final class DiskHistory {
    */
   void requireNoOwnerSinceArrival(List<GrantedLease> granted) throws LeaseFailure {
     for (GrantedLease lease : granted) {
-      long before = atArrival.getOrDefault(lease.where().id(), lease.lver());
+      long before = atArrival.getOrDefault(keyOf(lease.where().id()), lease.lver());
       try {
         if (lease.lver() > before + 1
             && manager.leases().notes(lease.where()).stream()

@@ -90,7 +90,7 @@ final class GuestHolder {
   /** The disks that the guest has had ever since this daemon first compared its leases. */
   private Optional<Set<Wanted.Key>> firstDisks = Optional.empty();
 
-  /** The encoded announcements, as they were last passed to the engine. */
+  /** What the next daemon must know of the process, as it was last passed to the engine. */
   private String memo;
 
   /** Whether the guest's CPUs have run in this process, or a revert has changed its disks. */
@@ -118,7 +118,7 @@ final class GuestHolder {
   private volatile Optional<String> limitation = Optional.empty();
 
   /**
-   * @param memo the announcements that the previous daemon saved for the process; empty for a new
+   * @param memo what the previous daemon saved for the process; empty for a new
    *     process
    */
   GuestHolder(
@@ -132,7 +132,7 @@ final class GuestHolder {
     this.leases = new GuestLeases(services, held, local);
     this.migration = new MigrationLease(services, guest, held);
     this.handover = new Handover(migration::hasDestination);
-    this.history = new DiskHistory(services, guest, id, process.id());
+    this.history = new DiskHistory(services, guest, id, process.id(), memo);
     this.pause = new UnwantedPause(services, held, leases, memo);
     this.memo = memo;
     GuestMemo.decode(memo).forEach(announcements::put);
@@ -236,13 +236,17 @@ final class GuestHolder {
     announcements.all().forEach(announced -> Planner.add(wanted, announced));
     GuestNeeds needs = new GuestNeeds(status, listed, wanted);
     pause.observe(needs, granted);
-    rememberAnnouncements();
+    saveMemo();
     leases.planAgain(local.examine(needs));
     return needs;
   }
 
-  private void rememberAnnouncements() {
-    String now = GuestMemo.encode(announcements.persistent()) + pause.memo();
+  private String currentMemo() {
+    return GuestMemo.encode(announcements.persistent()) + pause.memo() + history.memo();
+  }
+
+  private void saveMemo() {
+    String now = currentMemo();
     if (!now.equals(memo)) {
       services.manager().leases().remember(held.id(), now);
       memo = now;
@@ -333,6 +337,7 @@ final class GuestHolder {
       }
       atSource.filter(_ -> Planner.isImage(plan.getKey())).ifPresent(imagesAtSource::add);
     }
+    saveMemo();
     // libvirt does not say which disks it copies. If the source holds the leases of all images, the
     // migration would copy a disk onto itself.
     long images = own.keySet().stream().filter(Planner::isImage).count();
@@ -449,7 +454,7 @@ final class GuestHolder {
     turn.lock();
     try {
       if (announcements.grant(asked.key())) {
-        memo = GuestMemo.encode(announcements.persistent()) + pause.memo();
+        memo = currentMemo();
         services.manager().leases().rememberOrFail(held.id(), memo);
       }
     } catch (LeaseException e) {
@@ -482,7 +487,7 @@ final class GuestHolder {
   private boolean announce(GuestNeeds needs, Wanted asked) throws LeaseFailure {
     Optional<Announcement> before = announcements.get(asked.key());
     announcements.add(asked, needs.status());
-    rememberAnnouncements();
+    saveMemo();
     Wanted wanted = announcements.get(asked.key()).orElseThrow().wanted();
     try {
       GuestNeeds _ = needs(needs.status()); // This finds out whether the new image is local.
@@ -493,7 +498,7 @@ final class GuestHolder {
     } catch (LeaseFailure e) {
       announcements.remove(asked.key());
       before.ifPresent(announcements::put);
-      rememberAnnouncements();
+      saveMemo();
       throw e;
     }
   }
