@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.leases;
 
-import java.nio.charset.StandardCharsets;
-import java.net.URLEncoder;
-import java.util.stream.Collectors;
-import java.util.regex.Pattern;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.store.Claim;
@@ -19,6 +15,8 @@ import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.ShellWord;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
@@ -30,6 +28,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /**
  * What has happened to the disks of one guest, by the {@link LastWriter} records in their leases. A
@@ -70,13 +70,17 @@ final class DiskHistory {
   /** The version of each lease that the source had when the migration to this process began. */
   private final Map<String, Long> atArrival = new ConcurrentHashMap<>();
 
-  DiskHistory(GuestServices services, Guest guest, HolderId holder, ProcessId process, String memo) {
+  DiskHistory(
+      GuestServices services, Guest guest, HolderId holder, ProcessId process, String memo) {
     this.services = services;
     this.manager = services.manager();
     this.guest = guest;
     this.holder = holder;
     this.process = process;
-    ARRIVAL.matcher(memo).results().forEach(it -> atArrival.put(it.group(1), Long.valueOf(it.group(2))));
+    ARRIVAL
+        .matcher(memo)
+        .results()
+        .forEach(it -> atArrival.put(it.group(1), Long.valueOf(it.group(2))));
   }
 
   /** Returns the lines that the next daemon must find in the guest's memo. */

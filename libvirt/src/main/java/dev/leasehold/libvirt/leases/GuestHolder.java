@@ -55,6 +55,9 @@ final class GuestHolder {
   /** How long a process waits for the other process of a finished migration to exit. */
   private static final Duration OTHER_END = Duration.ofSeconds(5);
 
+  /** A switch-over on fast storage is over within this time. */
+  private static final Duration SWITCH_OVER = Duration.ofMillis(250);
+
   private static final AcquireOptions NO_WAIT = AcquireOptions.DEFAULT.withoutWaiting();
 
   /**
@@ -114,12 +117,12 @@ final class GuestHolder {
    */
   private volatile Set<Wanted.Key> offered = Set.of();
 
+  private volatile long offeredAt;
   private volatile Optional<DomainStatus.Job> startedBy = Optional.empty();
   private volatile Optional<String> limitation = Optional.empty();
 
   /**
-   * @param memo what the previous daemon saved for the process; empty for a new
-   *     process
+   * @param memo what the previous daemon saved for the process; empty for a new process
    */
   GuestHolder(
       GuestServices services, Guest guest, HolderId id, Processes.Handle process, String memo) {
@@ -150,9 +153,14 @@ final class GuestHolder {
     return process.alive();
   }
 
-  /** Whether a command is in progress. The answer may be outdated at once. */
+  /**
+   * Whether a command is in progress, or a switch-over has just begun, which a comparison would
+   * only slow down. The answer may be outdated at once.
+   */
   boolean isBusy() {
-    return turn.isLocked();
+    return turn.isLocked()
+        || (!offered.isEmpty()
+            && services.world().clock().bootNanos() - offeredAt < SWITCH_OVER.toNanos());
   }
 
   /** Whether the process holds a lease for {@code key}. The answer may be outdated at once. */
@@ -515,6 +523,10 @@ final class GuestHolder {
    * the guest may be in the downtime of a migration.
    */
   private void startCpus(GuestNeeds needs, DomainStatus status, Wanted asked) throws LeaseFailure {
+    if (wasAllowedToRun && status.isStarting() && migration.isHeld()) {
+      leases.take(List.of(asked), waiting(Check.NONE).withShareEnough(true));
+      return;
+    }
     if (mayBeRestored && status.isRestored()) {
       history.requireFreshManagedSave(needs, leases);
       mayBeRestored = false;
@@ -603,6 +615,7 @@ final class GuestHolder {
         // The migration proceeds meanwhile, and its destination waits for the offer.
         Set<Wanted.Key> listed = new HashSet<>(needs.listed().keySet());
         announcements.all().forEach(it -> listed.remove(it.key()));
+        offeredAt = services.world().clock().bootNanos();
         offered = listed;
         services.world().tasks().start("offer of " + guest, this::offer);
       } else if (needs.status().isPresent()) {
