@@ -253,9 +253,10 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         view.read(() -> record.set(readRecord(view)));
       } catch (IOException e) {
         if (Reason.isNoAnswer(e)) {
-          String message = "the record of guest %s cannot be read: %s; check the storage";
-          throw new Failure(
-              ExitCode.IO_ERROR, Printable.line(message.formatted(operand, Reason.of(e))), e);
+          String message =
+              "the record of guest %s cannot be read: %s; check the storage"
+                  .formatted(operand, Reason.of(e));
+          throw new Failure(ExitCode.IO_ERROR, Printable.line(message), e);
         }
         // This user or this host has no key, so no record can be compared.
       }
