@@ -221,8 +221,8 @@ class GuestStoreTest {
 
   @Test
   void aPollReadsOnlyTheRecordsThatHaveChanged() throws IOException {
-    store.preparePolling(() -> 0);
     store.keep(WEB, archive);
+    store.preparePolling(() -> 0);
     GuestRecord cached = store.records().getFirst();
 
     host("kvm2", key, CLUSTER).keep(SampleRecords.of("db"), archive);
@@ -235,10 +235,10 @@ class GuestStoreTest {
   @Test
   void aChangeWithoutAMarkIsPolledLateButTheRecordOfOneGuestIsNeverStale() throws IOException {
     AtomicLong nanos = new AtomicLong();
-    store.preparePolling(nanos::get);
     GuestRecord db = SampleRecords.of("db");
     store.keep(WEB, archive);
     store.keep(db, archive);
+    store.preparePolling(nanos::get);
     assertThat(store.records()).hasSize(2);
 
     Files.delete(file);

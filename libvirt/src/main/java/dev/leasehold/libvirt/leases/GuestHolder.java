@@ -117,6 +117,13 @@ final class GuestHolder {
    */
   private volatile Set<Wanted.Key> offered = Set.of();
 
+  /**
+   * Whether the last role was {@link Role#OFFERING}. A destination can take its share before the
+   * conversion here has ended, so a lease may then be shared although the engine calls it
+   * exclusive.
+   */
+  private volatile boolean isOffering;
+
   private volatile long offeredAt;
   private volatile Optional<DomainStatus.Job> startedBy = Optional.empty();
   private volatile Optional<String> limitation = Optional.empty();
@@ -400,7 +407,7 @@ final class GuestHolder {
     }
     return services.planner().wanted(status.get()).values().stream()
         .filter(disk -> !disk.shared() && Planner.isUnannounced(disk))
-        .filter(disk -> !status.get().isPaused() || !holdsExclusively(disk))
+        .filter(disk -> !status.get().isPaused() || isOffering || !holdsExclusively(disk))
         .toList();
   }
 
@@ -840,7 +847,10 @@ final class GuestHolder {
   }
 
   private Role role(GuestNeeds needs) {
-    return needs.status().map(it -> handover.role(it, sharesOwnDisk(needs))).orElse(Role.OWNER);
+    Role role =
+        needs.status().map(it -> handover.role(it, sharesOwnDisk(needs))).orElse(Role.OWNER);
+    isOffering = role == Role.OFFERING;
+    return role;
   }
 
   /** Whether the process shares a lease that the guest needs for itself, as in a hand-over. */
