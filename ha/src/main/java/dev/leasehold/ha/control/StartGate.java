@@ -361,10 +361,7 @@ public final class StartGate {
     if (ledger.note().restart().isPresent()
         && ports.processes().find(guest).filter(GuestProcess::migrates).isEmpty()) {
       requireNextVersions(guest);
-      if (isForgotten()) {
-        throw refuseRestart(
-            "guest %s was forgotten while it was being restarted".formatted(guest.name()));
-      }
+      requireStillLost(guest);
     }
     record(guest, disk);
     // A delta lease may have expired meanwhile, and another host may have read the old record.
@@ -377,13 +374,36 @@ public final class StartGate {
     ports.definitions().forgetFirmwareChoice(guest.uuid());
   }
 
-  private boolean isForgotten() {
+  /**
+   * Refuses a restart that the guest's record no longer calls for. On slow storage a restart takes
+   * so long that the guest's former host can come back meanwhile, and record how the run has ended.
+   */
+  private void requireStillLost(Guest guest) throws LeaseFailure {
+    Optional<GuestRecord> stored;
     try {
-      return !ports.cluster().isUnavailable()
-          && ledger.read().filter(GuestRecord::isForgotten).isPresent();
+      stored = ports.cluster().isUnavailable() ? Optional.empty() : ledger.read();
     } catch (IOException e) {
-      return false; // The record is read again when it is written, and that reports the failure.
+      return; // The record is read again when it is written, and that reports the failure.
     }
+    if (stored.filter(GuestRecord::isForgotten).isPresent()) {
+      throw refuseRestart(
+          "guest %s was forgotten while it was being restarted".formatted(guest.name()));
+    }
+    if (stored
+        .flatMap(now -> ledger.note().restart().filter(it -> isOutdatedBy(it, now)))
+        .isPresent()) {
+      throw refuseRestart(
+          "the former host of guest %s has recorded its stop or newer firmware state during the restart"
+              .formatted(guest.name()));
+    }
+  }
+
+  private static boolean isOutdatedBy(GuestRecord begun, GuestRecord now) {
+    GuestRecord.End end = now.run().end();
+    return now.isOf(begun.run().machine(), begun.run().id())
+        && end != begun.run().end()
+        && (end == GuestRecord.End.ON_PURPOSE
+            || !now.firmwareVersion().written().equals(begun.firmwareVersion().written()));
   }
 
   private void record(Guest guest, String disk) throws LeaseFailure {

@@ -26,6 +26,11 @@ import java.util.UUID;
  * switch-over. The methods block on storage.
  */
 record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
+  /**
+   * A destination that has ended while its daemon was restarted keeps the lease for up to this
+   * long.
+   */
+  private static final Duration AFTER_END = Duration.ofSeconds(15);
 
   /** The migration lease of a guest. Its name looks like a disk's, so that a cleanup removes it. */
   private Need of(UUID uuid) {
@@ -119,9 +124,11 @@ record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
       return;
     }
     // The destination may be unresponsive or just ending. An acquisition waits until that is known.
+    // If nobody has the disk, the migration is either over or about to be.
+    Duration limit = held.holdersOf(disk.where()).isEmpty() ? AFTER_END : Duration.ZERO;
     Need migration = of(last.guest());
     Optional<Refusal> refusal =
-        held.acquire(List.of(migration.request(HoldMode.SHARED)), options, Duration.ZERO);
+        held.acquire(List.of(migration.request(HoldMode.SHARED)), options, limit);
     if (refusal.isEmpty()) {
       held.release(List.of(migration.id()));
     } else if (refusal.get().code().isInUse()) {

@@ -65,6 +65,11 @@ class FailoverSeedsTest {
   }
 
   @Test
+  void aSlowRestartGivesWayToWhatTheFormerHostRecords() {
+    assertThat(FailoverRun.play(-4539, false).violation()).isEmpty();
+  }
+
+  @Test
   void aSeedAlwaysPlaysTheSame() {
     assertThat(FailoverRun.play(FIRST, true)).isEqualTo(FailoverRun.play(FIRST, true));
   }
