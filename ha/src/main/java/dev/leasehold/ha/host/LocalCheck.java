@@ -29,7 +29,7 @@ import java.util.stream.Collectors;
 public final class LocalCheck implements GuestChecker.CheckPort {
   private static final Duration EXAMINATION = Duration.ofSeconds(10);
 
-  /** If the lease store is slow, the disks probably are too. An examination makes many requests. */
+  /** About how many requests an examination makes. Each may be as slow as the lease store. */
   private static final int REQUESTS = 20;
 
   private final GuestStore store;

@@ -55,7 +55,7 @@ final class GuestHolder {
   /** How long a process waits for the other process of a finished migration to exit. */
   private static final Duration OTHER_END = Duration.ofSeconds(5);
 
-  /** A switch-over on fast storage is over within this time. */
+  /** How long a migration's source postpones comparing its leases after its CPUs have stopped. */
   private static final Duration SWITCH_OVER = Duration.ofMillis(250);
 
   private static final AcquireOptions NO_WAIT = AcquireOptions.DEFAULT.withoutWaiting();

@@ -219,7 +219,10 @@ final class GuestLeases {
 
   // ---- taking leases ----
 
-  /** Gives the process the leases of all these images and lease elements, or of none. */
+  /**
+   * Gives the process the leases of all these images and lease elements, or of none. Only shares
+   * that a migration has offered are kept after a failure.
+   */
   void take(Collection<Wanted> things, Terms terms) throws LeaseFailure {
     Map<Wanted, List<Need>> planned = plan(things, terms);
     try {

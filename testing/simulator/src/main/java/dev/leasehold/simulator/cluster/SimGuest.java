@@ -263,7 +263,7 @@ final class SimGuest {
     return true;
   }
 
-  /** Asks for a lease in the middle of its hand-over, and returns whether it has got it. */
+  /** Asks for a lease in the middle of a hand-over, and returns whether the lease was granted. */
   private boolean interfere(Node.Client client, String resource) {
     hesitate();
     return acquire(client, List.of(new WantedLease(resource, dice.chance(0.3), false)));
