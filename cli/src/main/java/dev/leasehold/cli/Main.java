@@ -90,7 +90,8 @@ public final class Main {
             new CheckCommand(),
             new EventsCommand(),
             new MuteCommand(),
-            new TestNotifyCommand()));
+            new TestNotifyCommand(),
+            new BugReportCommand()));
     groups.put(
         "Maintenance and fencing",
         List.of(

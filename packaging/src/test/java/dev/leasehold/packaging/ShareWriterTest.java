@@ -72,7 +72,19 @@ class ShareWriterTest {
       host.until("test -e /root/notified");
       assertThat(host.ok("stat -c %U /etc/secret.qcow2").strip()).isEqualTo("root");
       assertThat(host.ok("stat -c %U /etc/secret").strip()).isEqualTo("root");
+
+      checkThatABugReportHasNoSecret(host);
     }
+  }
+
+  private static void checkThatABugReportHasNoSecret(DebianHost host) throws Exception {
+    host.ok("echo 'notify_command = \"echo hunter2; false\"' >" + COMMANDS);
+    host.ok("systemctl restart leasehold");
+    host.until("leasehold test-notify || journalctl -u leasehold | grep hunter2");
+
+    assertThat(host.ok("leasehold bug-report"))
+        .contains("disk_lease_dir = ", "reboot_wait", "nobody was told of an event: (omitted)")
+        .doesNotContain("hunter2");
   }
 
   private static void forgeSettings(DebianHost host, Path directory) throws Exception {
