@@ -296,8 +296,8 @@ public final class ProblemText {
                   + " the only copy of UEFI variables or TPM state");
       case HOST_LOSS_NOT_COVERED ->
           new Words(
-              "if host %s died now, these HA guests would not fail over: %s"
-                  .formatted(host, problem.get(Field.HOLDER)),
+              "if host %s died now, these HA guests %s not fail over: %s"
+                  .formatted(host, cause.isEmpty() ? "would" : "might", problem.get(Field.HOLDER)),
               "\"leasehold check\" says why");
       case HOST_WITHOUT_HA ->
           new Words(

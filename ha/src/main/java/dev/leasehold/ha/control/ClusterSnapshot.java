@@ -51,14 +51,14 @@ public record ClusterSnapshot(
 
     /** Whether another host is known to be able to start this running guest. */
     public boolean hasTarget(UUID guest) {
-      return forecast().choice(guest).flatMap(Placement.Choice::target).isPresent();
+      return forecast().choice(guest).filter(choice -> choice.obstacle().isEmpty()).isPresent();
     }
 
     /** Says why a running guest could not fail over; empty if it could, or if that is not known. */
     public Optional<String> obstacle(UUID guest) {
       return forecast()
           .choice(guest)
-          .filter(choice -> !choice.isPending())
+          .filter(choice -> !choice.isPending() && choice.target().isEmpty())
           .flatMap(Placement.Choice::obstacle)
           .map(FailoverObstacle::cause);
     }

@@ -140,7 +140,7 @@ public record GuestView(
    *     the guest after whose start {@code auto_start_delay} has yet to pass
    * @param takesReservedRoom whether the guest would use memory that is kept for other guests
    * @param isPoorChoice whether this host has, or is to get, another guest of the same {@code
-   *     --apart} group, or has no carrier on the guest's network
+   *     --apart} group, has no carrier on the guest's network, or has a doubt
    * @param mayAskForFencing false if another guest has just asked for the fencing of its host
    */
   public record Turn(

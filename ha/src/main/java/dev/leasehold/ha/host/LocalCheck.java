@@ -122,7 +122,7 @@ public final class LocalCheck implements GuestChecker.CheckPort {
     return host ->
         (check.isArriving(host)
                 ? StartVerdict.arriving(record)
-                : StartVerdict.on(record, check.forecast(host, libvirt).or(() -> ofVolumes)))
+                : StartVerdict.on(record, check.forecast(host, libvirt, ofVolumes)))
             .ejecting(ejects)
             .withDeadLink(check.deadLink(host));
   }

@@ -12,8 +12,9 @@ import java.util.function.LongSupplier;
 
 /**
  * Asks the libvirt of another host whether it can start a guest. This is for a guest without a
- * record, which that host has not checked itself ({@link StartCheck}). A need about which libvirt
- * cannot be asked counts as an obstacle. Blocks while that libvirt does. Not thread-safe.
+ * record, which that host has not checked itself ({@link StartCheck}), before a cold move. So each
+ * finding is a veto, and so is a need about which libvirt cannot be asked. Blocks while that
+ * libvirt does. Not thread-safe.
  */
 public final class RemoteCheck {
   /** The files that a definition may name and that every host has. */

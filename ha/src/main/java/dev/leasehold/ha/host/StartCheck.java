@@ -13,20 +13,29 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /**
  * Decides why this host cannot start a guest. The failover check and the real failover both use
  * this class, so they cannot differ. An instance holds what was found on the guest's storage, which
  * is slow to ask. It can be compared with the {@link HostInventory} as often as needed. Immutable.
+ *
+ * <p>A finding is a <i>veto</i> if it protects data, the host's security or running guests. It is a
+ * <i>doubt</i> if it only foretells that libvirt will refuse the guest, which does no harm and may
+ * be wrong: a hook of libvirt can create a missing bridge, for example. Only {@link #forecast}
+ * makes doubts, so every other finding is a veto.
  */
 public final class StartCheck {
   private final GuestRecord record;
   private final HostNeeds needs;
   private final Optional<FailoverObstacle> refusal;
-  private final Optional<FailoverObstacle> missingFile;
+  private final Map<Need, FailoverObstacle> missingFiles = new HashMap<>();
+  private final String loader;
 
   /** The disks of the persistent definition that the guest had. */
   private final List<String> definedDisks;
@@ -43,7 +52,10 @@ public final class StartCheck {
             .orElseThrow(
                 () -> new IOException("its saved definition is damaged; start it by hand"));
     this.refusal = plan.refusal().map(FailoverObstacle::of);
-    this.missingFile = needs.needs().stream().flatMap(need -> missing(need).stream()).findFirst();
+    this.loader = plan.domain().loader().intern();
+    for (Need need : needs.needs()) {
+      missing(need).ifPresent(it -> missingFiles.put(need, it));
+    }
     this.definedDisks =
         plan.persistent()
             .flatMap(xml -> GuestFiles.parse(xml.getBytes(StandardCharsets.UTF_8)))
@@ -77,7 +89,7 @@ public final class StartCheck {
   }
 
   /**
-   * Says why a failover does not even ask libvirt to start the guest here.
+   * Returns the veto because of which a failover does not even ask libvirt to start the guest here.
    *
    * @param isHome whether the guest ran on this host, which is assumed to still have what the guest
    *     needs
@@ -103,7 +115,22 @@ public final class StartCheck {
               "another guest here has its name or its UUID",
               "rename the other guest, or undefine it with --keep-nvram --keep-tpm"));
     }
-    return missingFile.or(() -> firstUnmet(host::lacks));
+    return firstUnmet(need -> isLeftToLibvirt(need) ? Optional.empty() : lacks(need, host));
+  }
+
+  /** Whether it is only a doubt if the host does not meet a need. */
+  private boolean isLeftToLibvirt(Need need) {
+    return switch (need.kind()) {
+      case NETWORK, INTERFACE, FILTER, SECRET, PROGRAM, PORT, PROCESSOR, NUMA_NODE, DIRECTORY -> true;
+      // The guest's UEFI variables suit only the firmware that has written them.
+      case FILE -> !need.name().equals(loader);
+      // A pool that appears during the start may lead to disks whose identity was not checked.
+      case POOL -> false;
+    };
+  }
+
+  private Optional<FailoverObstacle> lacks(Need need, HostInventory host) {
+    return Optional.ofNullable(missingFiles.get(need)).or(() -> host.lacks(need));
   }
 
   /** Only a paused process of the same guest can be an old copy, so no other is to be killed. */
@@ -167,19 +194,35 @@ public final class StartCheck {
   }
 
   /**
-   * Says why the failover of another host's guest would fail here. That is an {@link #obstacle}, or
-   * a refusal by libvirt, which a real failover gets from the start itself. Blocks while libvirt
-   * does.
+   * Says why the failover of another host's guest would fail here, or might. The result is a doubt
+   * only if there is no veto. Blocks while libvirt does.
+   *
+   * @param ofVolumes see {@link LogicalVolumes#obstacle}
    */
-  public Optional<FailoverObstacle> forecast(HostInventory host, Hypervisor libvirt) {
+  Optional<FailoverObstacle> forecast(
+      HostInventory host, Hypervisor libvirt, Optional<FailoverObstacle> ofVolumes) {
     // The source of a finished migration is about to end, and still has the port of its display.
     if (ownProcess(host).filter(it -> it.migrates() || it.hasEnded()).isPresent()) {
-      return refusal;
+      return refusal.or(() -> ofVolumes);
     }
-    return obstacle(host, false)
-        .or(() -> libvirt.lacks(needs.emulation()))
-        .or(() -> firstUnmet(need -> unknownToFiles(need, host, libvirt)))
-        .or(() -> libvirt.refuses(needs.hardware()));
+    Function<Need, Optional<FailoverObstacle>> unmet =
+        need -> lacks(need, host).or(() -> unknownToFiles(need, host, libvirt));
+    Optional<FailoverObstacle> veto =
+        obstacle(host, false)
+            .or(() -> firstUnmet(it -> isLeftToLibvirt(it) ? Optional.empty() : unmet.apply(it)))
+            .or(() -> ofVolumes);
+    if (veto.isPresent()) {
+      return veto;
+    }
+    // A libvirt that does not answer cannot decide either.
+    Predicate<FailoverObstacle> isNoAnswer = FailoverObstacle.LIBVIRT_UNRESPONSIVE::equals;
+    Optional<FailoverObstacle> ofEmulation = libvirt.lacks(needs.emulation());
+    return ofEmulation
+        .filter(isNoAnswer)
+        .or(() -> firstUnmet(it -> isLeftToLibvirt(it) ? unmet.apply(it) : Optional.empty()))
+        .or(() -> ofEmulation)
+        .or(() -> libvirt.refuses(needs.hardware()))
+        .map(it -> isNoAnswer.test(it) ? it : it.asDoubt());
   }
 
   /** Asks libvirt about a need on which its files say nothing. */

@@ -152,7 +152,7 @@ public final class Drain {
       case Migrate move ->
           "would migrate to "
               + move.host()
-              + move.uncheckedMedium().map(", if that host has its CD "::concat).orElse("");
+              + move.proviso().map(", "::concat).orElse("");
       case MoveCold move -> "would move cold " + details(move, move.host());
       case Stay stay -> "would stay: " + stay.message();
     };

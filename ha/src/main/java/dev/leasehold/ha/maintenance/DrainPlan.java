@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiFunction;
+import java.util.function.Predicate;
 
 /**
  * Decides for one guest after the other whether it migrates, moves cold or stays, and to which host
@@ -33,9 +34,9 @@ final class DrainPlan {
   /**
    * The guest migrates while it runs.
    *
-   * @param uncheckedMedium a CD that the host may lack, in which case libvirt refuses the migration
+   * @param proviso a clause for the dry run that says why libvirt may refuse the migration
    */
-  record Migrate(String host, Optional<String> uncheckedMedium) implements Step {}
+  record Migrate(String host, Optional<String> proviso) implements Step {}
 
   /**
    * The guest is shut down, and another host starts it.
@@ -168,9 +169,11 @@ final class DrainPlan {
   // ---- guests with records, which the other hosts have checked ----
 
   private Step withRecord(GuestRecord record, Mobility mobility, Optional<String> noMigration) {
-    Choice best = round.choose(record, host -> !host.verdicts().ejects(record));
+    Predicate<Offer> mayBeTried =
+        host -> noMigration.isEmpty() || host.verdicts().doubt(record).isEmpty();
+    Choice best = round.choose(record, mayBeTried.and(host -> !host.verdicts().ejects(record)));
     Choice choice = best.target().isPresent() ? best : round.choose(record, _ -> true);
-    if (choice.target().isEmpty() || best.isPending()) {
+    if (choice.target().isEmpty() || (best.target().isEmpty() && best.isPending())) {
       // A host that has yet to check the guest may have the CD that the others lack.
       return new Stay(noMigration, best.obstacle().orElseThrow().message(), best.isPending());
     }
@@ -191,9 +194,18 @@ final class DrainPlan {
             () ->
                 Optional.of("host " + host + " lacks a CD that is in its drive")
                     .filter(_ -> ejects && mobility.has(Limit.REQUIRED_MEDIUM)));
+    if (cause.isPresent() && choice.doubt().isPresent()) {
+      // In a cold move, libvirt would decide only when the guest has been shut down.
+      return new Stay(cause, choice.doubt().get().message(), choice.isPending());
+    }
+    Optional<String> proviso =
+        choice
+            .target()
+            .flatMap(it -> it.verdicts().doubt(record))
+            .map(it -> "but libvirt there may refuse it: " + it.message());
     Step step =
         cause.isEmpty()
-            ? new Migrate(host, Optional.empty())
+            ? new Migrate(host, proviso)
             : coldByRecord(
                 new MoveCold(host, cause.get(), Optional.of(record), ejects), record, mobility);
     if (!(step instanceof Stay)) {
@@ -261,7 +273,7 @@ final class DrainPlan {
       HostedGuest guest, Mobility mobility, Optional<String> cause, String host) {
     if (cause.isEmpty()) {
       return new Migrate(
-          host, mobility.localMedium().filter(_ -> mobility.has(Limit.REQUIRED_MEDIUM)));
+          host, mobility.localMedium().filter(_ -> mobility.has(Limit.REQUIRED_MEDIUM)).map("if that host has its CD "::concat));
     }
     return cold(
         new MoveCold(host, cause.get(), Optional.empty(), false),

@@ -57,7 +57,7 @@ public final class FailoverCheck {
 
   private CheckResult summary(int withoutHa) {
     int all = forecast.choices().size();
-    long placed = forecast.choices().stream().filter(it -> it.target().isPresent()).count();
+    long placed = forecast.choices().stream().filter(it -> it.obstacle().isEmpty()).count();
     if (all == 0) {
       return withoutHa == 0
           ? ok("no guest runs that would have to fail over")
@@ -73,6 +73,10 @@ public final class FailoverCheck {
     long down =
         forecast.choices().stream().filter(it -> it.target().isEmpty() && !it.isPending()).count();
     String count = "%d of %d HA guests would fail over".formatted(placed, all);
+    long doubted = forecast.choices().stream().filter(it -> it.doubt().isPresent()).count();
+    if (doubted > 0) {
+      count += ", %d might".formatted(doubted);
+    }
     return Topic.FAILOVER.warning(
         ProblemKind.HOST_LOSS_NOT_COVERED,
         down > 0
@@ -86,7 +90,7 @@ public final class FailoverCheck {
     List<CheckResult> findings = new ArrayList<>();
     for (Choice choice : choices) {
       String guest = "guest %s on %s".formatted(choice.guest().guest().name(), host);
-      String verdict = choice.isPending() ? " may not fail over: " : " would not fail over: ";
+      String verdict = verdictOn(choice);
       choice
           .obstacle()
           .map(
@@ -116,6 +120,15 @@ public final class FailoverCheck {
       }
     }
     return findings;
+  }
+
+  private static String verdictOn(Choice choice) {
+    if (choice.isPending()) {
+      return " may not fail over: ";
+    }
+    return choice.doubt().isPresent()
+        ? " would be tried, but libvirt may refuse it: "
+        : " would not fail over: ";
   }
 
   /** Names the guests that should be kept apart, and share a host now. */

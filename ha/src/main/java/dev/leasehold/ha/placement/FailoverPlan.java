@@ -3,6 +3,8 @@ package dev.leasehold.ha.placement;
 
 import dev.leasehold.ha.placement.Placement.Choice;
 import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.Verdicts;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -84,15 +86,17 @@ public final class FailoverPlan {
   }
 
   /**
-   * Whether the guest's network has no carrier on this host, and the placement has chosen another
-   * host.
+   * Whether the placement has chosen another host, and either the guest's network has no carrier on
+   * this host, or this host has a doubt and the chosen host has none.
    */
   public boolean isLastChoice(GuestRecord guest) {
     Choice choice = choices.get(guest.uuid());
+    Verdicts own = facts.offerOf(machine).map(Offer::verdicts).orElse(Verdicts.NONE);
     return choice != null
         && choice.target().isPresent()
         && !targetsThisHost(choice)
-        && facts.offerOf(machine).flatMap(it -> it.verdicts().deadLink(guest)).isPresent();
+        && (own.deadLink(guest).isPresent()
+            || (own.doubt(guest).isPresent() && choice.doubt().isEmpty()));
   }
 
   private boolean hasHugePages(GuestRecord guest) {

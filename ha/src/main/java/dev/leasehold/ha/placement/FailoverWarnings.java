@@ -25,6 +25,7 @@ import java.util.stream.Collectors;
  */
 public final class FailoverWarnings {
   private static final Duration GRACE = Duration.ofSeconds(45);
+  private static final String IN_DOUBT = "libvirt may refuse a guest";
 
   /** Since when each guest has been unchecked, by its fingerprint, in nanoseconds. */
   private final Map<Long, Long> uncheckedSince = new HashMap<>();
@@ -33,7 +34,7 @@ public final class FailoverWarnings {
   private final Map<Member, Long> offerlessSince = new HashMap<>();
 
   /**
-   * Returns a problem for each host with HA guests that would stay down if it died. The problem is
+   * Returns a problem for each host with HA guests that would or might stay down if it died. The problem is
    * a notice if its only cause is that an administrator has paused failover.
    */
   public List<Problem> lostCover(FailoverFacts facts, long nanos) {
@@ -50,6 +51,11 @@ public final class FailoverWarnings {
             .withoutPauses()
             .map(it -> stranded(it, new FailoverForecast(it), overdue))
             .orElse(stranded);
+    Set<String> withDoubts =
+        forecast.choices().stream()
+            .filter(choice -> choice.doubt().isPresent())
+            .map(choice -> choice.guest().run().host())
+            .collect(Collectors.toSet());
     return stranded.entrySet().stream()
         .map(
             host ->
@@ -59,11 +65,12 @@ public final class FailoverWarnings {
                     .with(Field.HOLDER, Placement.listed(host.getValue()))
                     .with(Field.VALUE, host.getValue().size())
                     .noticeIf(!despitePauses.containsKey(host.getKey())))
+        .map(it -> withDoubts.contains(it.get(Field.HOST)) ? it.because(IN_DOUBT) : it)
         .toList();
   }
 
   /**
-   * Names the HA guests that would stay down, by the name of their host. A host that has always
+   * Names the HA guests that would or might stay down, by the name of their host. A host that has always
    * been alone has none, because nobody expects a failover from it.
    *
    * @param overdue the fingerprints of the guests that have been unchecked for too long
@@ -71,7 +78,7 @@ public final class FailoverWarnings {
   private static Map<String, List<String>> stranded(
       FailoverFacts facts, FailoverForecast forecast, Set<Long> overdue) {
     return forecast.choices().stream()
-        .filter(choice -> facts.offers().size() > 1 && choice.target().isEmpty())
+        .filter(choice -> facts.offers().size() > 1 && choice.obstacle().isPresent())
         .filter(it -> !it.isPending() || overdue.contains(Verdicts.fingerprintOf(it.guest())))
         .map(Choice::guest)
         .collect(

@@ -24,9 +24,10 @@ import java.util.stream.Collectors;
  *
  * <p>The guests are placed one by one, in the order of a failover. A host can take a guest if it is
  * neither paused nor drained, has a libvirt that works, has checked the guest and found no
- * obstacle, and still has room for it. Among those hosts, the guest goes to the one with the fewest
+ * veto, and still has room for it. Among those hosts, the guest goes to the one with the fewest
  * guests of its group, and then to the one with the most free memory. A host on which the guest's
- * network has no carrier is the last choice. Does no I/O. Immutable.
+ * network has no carrier comes after those, and a host with a doubt is the last choice. Does no
+ * I/O. Immutable.
  */
 public final class Placement {
   /** The most groups of hosts for which an obstacle names what they lack. */
@@ -46,11 +47,11 @@ public final class Placement {
           "another host must be up, have HA on, and be neither drained nor paused");
 
   /**
-   * The choice for one guest. It has either a target or an obstacle.
+   * The choice for one guest. It has a target or an obstacle, or both if its target has a doubt.
    *
    * @param target the offer of the host that takes the guest
-   * @param obstacle why no host takes the guest
-   * @param isPending whether the guest has no target, and a host has yet to check it
+   * @param obstacle why no host is sure to take the guest
+   * @param isPending whether the guest has an obstacle, and a host has yet to check it
    * @param isBesideMate whether the target has another guest of this guest's group
    */
   public record Choice(
@@ -61,6 +62,11 @@ public final class Placement {
       boolean isBesideMate) {
     static Choice nowhere(GuestRecord guest, FailoverObstacle obstacle, boolean isPending) {
       return new Choice(guest, Optional.empty(), Optional.of(obstacle), isPending, false);
+    }
+
+    /** Says why the guest may not start although it has a target. */
+    public Optional<FailoverObstacle> doubt() {
+      return obstacle.filter(_ -> target.isPresent());
     }
   }
 
@@ -142,6 +148,10 @@ public final class Placement {
       return offer.verdicts().obstacle(guest).or(() -> room.lacks(guest.guest().memory(), pages));
     }
 
+    Optional<FailoverObstacle> doubt(GuestRecord guest) {
+      return offer.verdicts().doubt(guest);
+    }
+
     /** Whether the host may take the guest once it has checked it. */
     boolean isPending(GuestRecord guest) {
       return offer.obstacle().isEmpty() && !offer.verdicts().hasChecked(guest);
@@ -175,14 +185,17 @@ public final class Placement {
           best = host;
         }
       }
-      if (best == null) {
-        return Choice.nowhere(
-            guest,
-            others.isEmpty() ? NO_HOST : summary(others, host -> host.obstacle(guest, pages)),
-            others.stream().anyMatch(host -> host.isPending(guest)));
+      Optional<Offer> target = Optional.ofNullable(best).map(host -> host.offer);
+      boolean isBesideMate = best != null && groupMembersOn(best, group) > 0;
+      if (best != null && best.doubt(guest).isEmpty()) {
+        return new Choice(guest, target, Optional.empty(), false, isBesideMate);
       }
-      return new Choice(
-          guest, Optional.of(best.offer), Optional.empty(), false, groupMembersOn(best, group) > 0);
+      FailoverObstacle obstacle =
+          others.isEmpty()
+              ? NO_HOST
+              : summary(others, host -> host.obstacle(guest, pages).or(() -> host.doubt(guest)));
+      boolean isPending = others.stream().anyMatch(host -> host.isPending(guest));
+      return new Choice(guest, target, Optional.of(obstacle), isPending, isBesideMate);
     }
 
     /** Counts a guest as running on its target, if it has one. */
@@ -220,6 +233,10 @@ public final class Placement {
     }
 
     private boolean isBetter(TargetHost host, TargetHost than, GuestRecord guest, String group) {
+      boolean isSure = host.doubt(guest).isEmpty();
+      if (isSure != than.doubt(guest).isEmpty()) {
+        return isSure;
+      }
       boolean isConnected = host.offer.verdicts().deadLink(guest).isEmpty();
       if (isConnected != than.offer.verdicts().deadLink(guest).isEmpty()) {
         return isConnected;

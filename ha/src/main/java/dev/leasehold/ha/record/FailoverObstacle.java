@@ -6,8 +6,10 @@ package dev.leasehold.ha.record;
  *
  * @param cause a clause such as {@code network backup is not active}
  * @param remedy what to do; empty if there is no advice
+ * @param isDoubt whether this is only a forecast that libvirt will refuse the guest, so that a
+ *     failover or a migration is tried all the same. Any other obstacle is a veto
  */
-public record FailoverObstacle(String cause, String remedy) {
+public record FailoverObstacle(String cause, String remedy, boolean isDoubt) {
   /** The obstacle of a host whose libvirt hangs, or refuses connections. */
   public static final FailoverObstacle LIBVIRT_UNRESPONSIVE =
       new FailoverObstacle("libvirt does not answer", "see why \"virsh list\" fails there");
@@ -15,6 +17,16 @@ public record FailoverObstacle(String cause, String remedy) {
   /** The obstacle of a host whose libvirt was stopped, which Leasehold does not undo. */
   public static final FailoverObstacle LIBVIRT_STOPPED =
       new FailoverObstacle("libvirt is stopped", "start libvirtd or virtqemud there");
+
+  /** Creates a veto. */
+  public FailoverObstacle(String cause, String remedy) {
+    this(cause, remedy, false);
+  }
+
+  /** Returns this obstacle as a {@linkplain #isDoubt doubt}. */
+  public FailoverObstacle asDoubt() {
+    return new FailoverObstacle(cause, remedy, true);
+  }
 
   /** Splits a text of the form {@code CAUSE; REMEDY}. */
   public static FailoverObstacle of(String message) {

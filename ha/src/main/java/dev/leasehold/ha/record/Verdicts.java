@@ -186,9 +186,17 @@ public final class Verdicts {
     return Arrays.binarySearch(checked, fingerprintOf(guest)) >= 0;
   }
 
-  /** Returns the obstacle that the host has found; empty if it found none, or has not checked. */
+  /** Returns the veto that the host has found; empty if it found none, or has not checked. */
   public Optional<FailoverObstacle> obstacle(GuestRecord guest) {
-    return Optional.ofNullable(obstacles.get(fingerprintOf(guest)));
+    return Optional.ofNullable(obstacles.get(fingerprintOf(guest))).filter(it -> !it.isDoubt());
+  }
+
+  /** Says why the host's libvirt may refuse a guest against which the host has no veto. */
+  public Optional<FailoverObstacle> doubt(GuestRecord guest) {
+    return obstacles.isEmpty()
+        ? Optional.empty()
+        : Optional.ofNullable(obstacles.get(fingerprintOf(guest)))
+            .filter(FailoverObstacle::isDoubt);
   }
 
   /** Whether the host would start the guest without one of its CDs. */
@@ -224,8 +232,10 @@ public final class Verdicts {
     obstacles.forEach(
         (guest, obstacle) -> {
           boolean isWorded = guests.containsKey(obstacle) || guests.size() < MAX_OBSTACLES;
+          FailoverObstacle unlisted =
+              obstacle.isDoubt() ? UNLISTED_OBSTACLE.asDoubt() : UNLISTED_OBSTACLE;
           guests
-              .computeIfAbsent(isWorded ? obstacle : UNLISTED_OBSTACLE, _ -> new ArrayList<>())
+              .computeIfAbsent(isWorded ? obstacle : unlisted, _ -> new ArrayList<>())
               .add(guest);
         });
     List<Fields> found = new ArrayList<>();
@@ -235,6 +245,7 @@ public final class Verdicts {
                 new Fields()
                     .put("cause", shortened(obstacle.cause()))
                     .put("remedy", shortened(obstacle.remedy()))
+                    .putAll("doubt", obstacle.isDoubt() ? List.of(true) : List.of())
                     .put("guests", encode(all.stream().mapToLong(Long::longValue).toArray()))));
     List<Fields> takers = new ArrayList<>();
     hugePages.forEach(
@@ -272,7 +283,10 @@ public final class Verdicts {
   public static Verdicts in(Fields offer) throws DamagedRecordException {
     Map<Long, FailoverObstacle> obstacles = new HashMap<>();
     for (Fields item : offer.items("obstacle")) {
-      FailoverObstacle obstacle = new FailoverObstacle(item.text("cause"), item.text("remedy"));
+      // Version 0.4.0 neither writes nor reads this key, so it knows only vetoes.
+      boolean isDoubt = item.all("doubt").contains("true");
+      FailoverObstacle obstacle =
+          new FailoverObstacle(item.text("cause"), item.text("remedy"), isDoubt);
       for (long guest : item.get("guests", Verdicts::decode)) {
         obstacles.put(guest, obstacle);
       }

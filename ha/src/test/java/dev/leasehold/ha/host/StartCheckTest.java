@@ -132,7 +132,7 @@ class StartCheckTest implements Capabilities {
 
   private String cause(String parts) throws IOException {
     return check(parts)
-        .forecast(new HostInventory(root), libvirt)
+        .forecast(new HostInventory(root), libvirt, Optional.empty())
         .map(FailoverObstacle::cause)
         .orElse("");
   }
@@ -149,7 +149,7 @@ class StartCheckTest implements Capabilities {
   void aMigrationIsNoObstacleInTheForecastButStillPreventsARealStart() throws IOException {
     for (String job : List.of("migration in", "migration out")) {
       HostInventory host = withProcess(WEB.uuid(), "paused", job);
-      assertThat(check("").forecast(host, libvirt)).isEmpty();
+      assertThat(check("").forecast(host, libvirt, Optional.empty())).isEmpty();
       assertThat(check("").isArriving(host)).isEqualTo(job.equals("migration in"));
       assertThat(check("").obstacle(host, false).orElseThrow().remedy()).doesNotContain("kill");
     }
@@ -163,7 +163,7 @@ class StartCheckTest implements Capabilities {
   }
 
   private String remedy(HostInventory host) throws IOException {
-    return check("").forecast(host, libvirt).orElseThrow().remedy();
+    return check("").forecast(host, libvirt, Optional.empty()).orElseThrow().remedy();
   }
 
   private String device(String xml) throws IOException {
