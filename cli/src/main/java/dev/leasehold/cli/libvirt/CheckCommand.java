@@ -53,7 +53,8 @@ import picocli.CommandLine.Option;
         Checks the configuration, the lease directory, the lockspace and this host's
         id in it, the watchdog, and whether libvirt asks for leases and a daemon
         answers. It prints each problem, also those of the daemon, with what to do
-        about it. Run it as root on every host.
+        about it. Run it as root on every host. With HA, it also tries the connections
+        that a migration needs, to each other host and back.
 
         The command changes nothing. It only creates and removes one small file in the
         lease directory.

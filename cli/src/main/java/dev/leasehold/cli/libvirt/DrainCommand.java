@@ -7,24 +7,28 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.ha.maintenance.Convergence;
 import dev.leasehold.ha.maintenance.Drain;
 import dev.leasehold.ha.maintenance.DrainedGuests;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
-/** {@code leasehold drain}: moves all guests off this host, for its maintenance. */
+/** {@code leasehold drain [HOST]}: moves all guests off a host, for its maintenance. */
 @Command(
     name = "drain",
-    header = "move all guests off this host, for its maintenance",
+    header = "move all guests off a host, for its maintenance",
     description =
         """
         Migrates the running guests of this host to the other hosts, one after the
         other, and chooses those hosts as a failover does. A guest that cannot move is
         named, and keeps running here. libvirt reaches the other hosts by migrate_uri
-        in leasehold.conf, which must work without a password. Needs root.
+        in leasehold.conf, which must work without a password. The dry run tries that
+        in both directions. With HOST, the drain runs on that host, by ssh. Needs root.
 
         From then on, and over reboots, no failover and no drain brings a guest to
         this host, until you run "leasehold drain --end". That command offers to bring
@@ -32,7 +36,9 @@ import picocli.CommandLine.Option;
 
         Ctrl-C aborts the migration that is under way, and that guest keeps running
         here. The exit code is 0 if no guest runs on this host any more.
-        """,
+
+        """
+            + Convergence.RULE,
     footer =
         """
           leasehold drain --dry-run
@@ -71,6 +77,9 @@ public final class DrainCommand extends Subcommand {
       description = "With --end: bring back the guests that the drain has moved, without asking.")
   boolean bringBack;
 
+  @Parameters(index = "0", arity = "0..1", paramLabel = "HOST")
+  Optional<String> named = Optional.empty();
+
   @Override
   public int run(Terminal terminal) throws Failure {
 
@@ -86,7 +95,9 @@ public final class DrainCommand extends Subcommand {
   }
 
   private int begin(DrainSite host, Terminal terminal) throws IOException, Failure {
-
+    if (named.isPresent() && !named.get().equalsIgnoreCase(host.machine().name())) {
+      return host.forward(named.get(), "send its guests itself", forwardedArguments());
+    }
     if (host.store().isEmpty() && target.isEmpty()) {
       throw new UsageException(
           "HA is not set up, so Leasehold does not know which host can take which guest\n"
@@ -95,6 +106,7 @@ public final class DrainCommand extends Subcommand {
     if (target.filter(host.machine().name()::equalsIgnoreCase).isPresent()) {
       throw new UsageException("--to names this host; name another one");
     }
+    host.tryWayBackToo();
     Drain drain = host.prepare(_ -> true, target, cold);
     if (host.announceLongPause()
         && !dryRun
@@ -104,6 +116,19 @@ public final class DrainCommand extends Subcommand {
       return ExitCode.NO.number();
     }
     return dryRun ? dryRun(host, drain) : host.exclusively(_ -> drain(host, drain, terminal));
+  }
+
+  /** The host's name is left out, because version 0.4.0 does not take it. */
+  private List<String> forwardedArguments() {
+    List<String> arguments = new ArrayList<>(List.of("drain"));
+    if (dryRun) {
+      arguments.add("--dry-run");
+    }
+    if (cold) {
+      arguments.add("--cold");
+    }
+    target.ifPresent(it -> arguments.addAll(List.of("--to", it)));
+    return arguments;
   }
 
   /** Whether a person would see a question. A job or a unit of systemd must not wait for one. */
@@ -118,6 +143,9 @@ public final class DrainCommand extends Subcommand {
   private static int dryRun(DrainSite host, Drain drain) throws IOException {
     String name = host.machine().name();
     List<String> staying = drain.dryRun();
+    if (staying.size() < host.guests().size()) {
+      host.printLine(Convergence.RULE.strip().replace('\n', ' '));
+    }
     host.printLine(
         staying.isEmpty()
             ? "Host %s would be empty, unless libvirt refuses a migration. Nothing was changed."
@@ -134,10 +162,10 @@ public final class DrainCommand extends Subcommand {
       if (!host.store().get().policy(host.machine().id()).drained()) {
         moved.clear(terminal::printError);
       }
-      mark(host, true);
+      mark(host, host.machine().id(), true);
       host.printLine(
-          "Host %s is drained: it takes no guests until you run \"leasehold drain --end\"."
-              .formatted(name));
+          "Host %s is drained: it takes no guests until you run \"leasehold drain%s --end\"."
+              .formatted(name, Forwarding.isForwarded() ? " " + name : ""));
     }
     List<String> staying =
         host.execute(drain, (guest, to) -> moved.add(guest, to, terminal::printError));
@@ -148,16 +176,16 @@ public final class DrainCommand extends Subcommand {
     return host.exitCode(staying);
   }
 
-  /** Records for the other hosts whether this host is drained. */
-  private static void mark(DrainSite host, boolean isDrained) throws IOException {
-    host.store().orElseThrow().change(host.machine().id(), it -> it.withDrained(isDrained));
+  /** Records for the other hosts whether a machine is drained. */
+  private static void mark(DrainSite host, String machine, boolean isDrained) throws IOException {
+    host.store().orElseThrow().change(machine, it -> it.withDrained(isDrained));
     host.awaitEffect();
   }
 
-  private int end(DrainSite host, Terminal terminal) throws IOException {
-    String name = host.machine().name();
+  private int end(DrainSite host, Terminal terminal) throws IOException, Failure {
+    String name = named.orElse(host.machine().name());
     if (host.store().isPresent()) {
-      mark(host, false);
+      mark(host, host.machineOf(name), false);
       host.printLine("Host %s takes guests again.".formatted(name));
     } else {
       host.printLine(

@@ -22,12 +22,12 @@ import dev.leasehold.ha.maintenance.Drain;
 import dev.leasehold.ha.maintenance.Drain.HostedGuest;
 import dev.leasehold.ha.maintenance.DrainedGuests;
 import dev.leasehold.ha.maintenance.GuestMover;
+import dev.leasehold.ha.maintenance.HostConnections;
 import dev.leasehold.ha.maintenance.Mobility;
 import dev.leasehold.ha.maintenance.StoragePace;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
-import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.client.Virsh;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
@@ -46,9 +46,12 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
@@ -61,14 +64,25 @@ final class DrainSite implements Drain.DrainPort {
   private static final int SIGINT = 2;
   private static final int MAX_INQUIRIES = 6;
 
+  /** Without a terminal, progress is printed only after this time without any other line. */
+  private static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(10);
+
   private final LeaseholdConfig config;
   private final ThisMachine machine;
   private final Terminal terminal;
   private final Optional<GuestStore> store;
+  private final HostConnections connections;
+
+  /** For each host that was tried, whether a migration can connect to it. */
+  private final Map<String, Boolean> isConnected = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
 
   /** The number of the signal that has interrupted the drain; 0 if there was none. */
   private final AtomicInteger signal = new AtomicInteger();
 
+  private boolean handlesSignals;
+  private boolean triesWayBack;
+  private String lastLine = "";
+  private long lastLineAt = System.nanoTime();
   private StoragePace lastPace = StoragePace.FAST;
   private Predicate<HostedGuest> isChosen = _ -> true;
   private BiConsumer<HostedGuest, String> moved = (_, _) -> {};
@@ -77,6 +91,7 @@ final class DrainSite implements Drain.DrainPort {
     this.config = config;
     this.machine = machine;
     this.terminal = terminal;
+    this.connections = new HostConnections(config.maintenance(), machine.name());
     this.store =
         config.restarts().isOn() ? Optional.of(WritableGuests.of(config)) : Optional.empty();
   }
@@ -96,7 +111,9 @@ final class DrainSite implements Drain.DrainPort {
     try {
       ThisMachine machine =
           ThisMachine.of(StateDirectory.path(), config, HostPorts.system().networkCards());
-      return work.run(new DrainSite(config, machine, terminal));
+      DrainSite host = new DrainSite(config, machine, terminal);
+      Forwarding.whenSenderStops(() -> host.signal.compareAndSet(0, SIGINT));
+      return work.run(host);
     } catch (ClusterKeyException e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
     } catch (IOException e) {
@@ -134,16 +151,11 @@ final class DrainSite implements Drain.DrainPort {
    */
   Drain prepare(Predicate<HostedGuest> which, Optional<String> target, boolean mayMoveCold)
       throws Failure {
-    try {
-      if (target.isPresent()) {
-        Virsh.at(config.maintenance().uriOf(target.get())).ping();
-      }
-    } catch (LibvirtException e) {
+    if (target.isPresent() && !unconnected(List.of(target.get())).isEmpty()) {
       throw new Failure(
           ExitCode.NO,
-          "libvirt on host %s cannot be reached, so nothing was changed: %s\nCheck the host's name."
-              .formatted(Printable.line(target.orElseThrow()), Printable.line(e.message())),
-          e);
+          "the connection to host %s fails, so nothing was changed"
+              .formatted(Printable.line(target.get())));
     }
     isChosen = which;
     return new Drain(this, machine.id(), target, mayMoveCold);
@@ -154,10 +166,47 @@ final class DrainSite implements Drain.DrainPort {
    */
   List<String> execute(Drain drain, BiConsumer<HostedGuest, String> whenMoved) throws IOException {
     moved = whenMoved;
-    Signals.handle(this::interrupt);
+    handleSignals();
     List<String> staying = drain.run();
     awaitEffect();
     return staying;
+  }
+
+  /** Runs a command on another host; see {@link Forwarding#run}. */
+  int forward(String host, String task, List<String> arguments) throws IOException, Failure {
+    handleSignals();
+    terminal.flush();
+    return Forwarding.run(connections, host, task, arguments, this::isInterrupted);
+  }
+
+  /** A second handler would take the first Ctrl-C for a second one. */
+  private void handleSignals() {
+    if (!handlesSignals) {
+      handlesSignals = true;
+      Signals.handle(this::interrupt);
+    }
+  }
+
+  /** From now on, warns of hosts from which no guest could migrate back to this host. */
+  void tryWayBackToo() {
+    triesWayBack = true;
+  }
+
+  /** Returns the id of the machine that has last had a host name, in a cluster with HA. */
+  String machineOf(String host) throws IOException, Failure {
+    if (host.equalsIgnoreCase(machine.name())) {
+      return machine.id();
+    }
+    return store.orElseThrow().offers().stream()
+        .filter(it -> it.host().equalsIgnoreCase(host))
+        .max(Comparator.comparing(GuestStore.Offer::at))
+        .map(GuestStore.Offer::machine)
+        .orElseThrow(
+            () ->
+                new Failure(
+                    ExitCode.NO_INPUT,
+                    "no host with HA is called %s\nSee \"leasehold status\"."
+                        .formatted(Printable.line(host))));
   }
 
   /** Prints for how long slow storage will pause the chosen guests; false if the pause is short. */
@@ -222,7 +271,7 @@ final class DrainSite implements Drain.DrainPort {
             Virsh::at,
             this::pace,
             StateDirectory.path(),
-            terminal::progress,
+            this::progress,
             terminal::printError);
     return new GuestMover(guest, machine.id(), config, store, ports);
   }
@@ -245,7 +294,18 @@ final class DrainSite implements Drain.DrainPort {
     }
   }
 
+  private void progress(String line) {
+    if (terminal.showsProgress()) {
+      terminal.progress(line);
+    } else if (!line.equals(lastLine)
+        && System.nanoTime() - lastLineAt >= PROGRESS_INTERVAL.toNanos()) {
+      printLine(line);
+    }
+  }
+
   void printLine(String line) {
+    lastLine = line;
+    lastLineAt = System.nanoTime();
     terminal.print(Printable.line(line) + "\n");
     terminal.flush();
   }
@@ -284,6 +344,27 @@ final class DrainSite implements Drain.DrainPort {
       return Optional.empty();
     }
     return Optional.of(FailoverInquiry.facts(store.get(), config, daemon()));
+  }
+
+  @Override
+  public List<String> unconnected(List<String> hosts) {
+    List<String> untried = hosts.stream().filter(it -> !isConnected.containsKey(it)).toList();
+    if (!untried.isEmpty() && !isInterrupted()) {
+      terminal.progress("trying the connection to " + String.join(", ", untried));
+      for (HostConnections.Attempt attempt : connections.attempt(untried, triesWayBack)) {
+        isConnected.put(attempt.host(), attempt.outward().isEmpty());
+        attempt
+            .problems()
+            .filter(_ -> !isInterrupted()) // Ctrl-C makes an attempt fail.
+            .forEach(it -> terminal.printError(it.cause() + "\nTo mend that, " + it.remedy()));
+      }
+    }
+    return hosts.stream().filter(it -> !isConnected.getOrDefault(it, false)).toList();
+  }
+
+  @Override
+  public void doubtConnection(String host) {
+    isConnected.remove(host);
   }
 
   @Override
@@ -330,7 +411,7 @@ final class DrainSite implements Drain.DrainPort {
 
   @Override
   public void pause(String waitingFor) {
-    terminal.progress("waiting for " + waitingFor);
+    progress("waiting for " + waitingFor);
     HostPorts.pause().sleep(Drain.PAUSE);
   }
 

@@ -8,6 +8,7 @@ import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.CheckResult;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.fault.Topic;
@@ -18,6 +19,7 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.host.GuestFiles;
+import dev.leasehold.ha.maintenance.HostConnections;
 import dev.leasehold.ha.placement.FailoverCheck;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.Placement;
@@ -174,6 +176,7 @@ public final class FailoverInquiry {
         check = new FailoverCheck(facts);
       }
       findings.addAll(check.findings());
+      findings.addAll(connectionFaults(facts, config, terminal));
       findings.addAll(withoutRecord(facts, config));
       findings.addAll(leftovers(facts, config));
       return findings;
@@ -184,6 +187,38 @@ public final class FailoverInquiry {
     } catch (IOException e) {
       return List.of(unknown(Reason.of(e), "run this as root, with the lease directory mounted"));
     }
+  }
+
+  /**
+   * Tries the connections for migrations between this host and the other live hosts. Only a cluster
+   * with HA has sealed names of hosts, so no other cluster is tried. Blocks on storage.
+   */
+  public static List<Problem> tryConnections(
+      LeaseDirectory leases, LeaseholdConfig config, Terminal terminal) {
+    Optional<DaemonReport> daemon = DaemonInquiry.ask(leases, System.getenv()).joined();
+    if (!config.restarts().isOn() || daemon.isEmpty()) {
+      return List.of();
+    }
+    try {
+      GuestStore store = GuestStore.of(HostPorts.system(), StateDirectory.path(), leases.path());
+      return connectionFaults(facts(store, config, daemon.get()), config, terminal);
+    } catch (IOException e) {
+      return List.of(); // The status reports a missing key, and a store that cannot be read.
+    }
+  }
+
+  private static List<Problem> connectionFaults(
+      FailoverFacts facts, LeaseholdConfig config, Terminal terminal) {
+    String here = config.hostName().orElseGet(HostName::current);
+    // A host that can start no guest is reported already, and its libvirt may hang.
+    List<String> others =
+        facts.liveOffers().stream()
+            .filter(it -> !it.host().equalsIgnoreCase(here) && it.obstacle().isEmpty())
+            .map(GuestStore.Offer::host)
+            .toList();
+    terminal.progress("trying the connections to the other hosts");
+    return new HostConnections(config.maintenance(), here)
+        .attempt(others, true).stream().flatMap(HostConnections.Attempt::problems).toList();
   }
 
   private static CheckResult unknown(String cause, String remedy) {

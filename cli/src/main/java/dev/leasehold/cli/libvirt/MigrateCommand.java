@@ -4,6 +4,7 @@ package dev.leasehold.cli.libvirt;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
+import dev.leasehold.ha.maintenance.Convergence;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -24,8 +25,10 @@ import picocli.CommandLine.Parameters;
 
         A running guest is sent by its own host, and a stopped guest is fetched by its
         new host. If that is not this host, the command runs there by ssh, as
-        migrate_uri in leasehold.conf says.
-        """,
+        migrate_uri in leasehold.conf says. Ctrl-C aborts the migration.
+
+        """
+            + Convergence.RULE,
     footer =
         """
           leasehold migrate web1 kvm2

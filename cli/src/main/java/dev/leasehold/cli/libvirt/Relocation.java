@@ -12,16 +12,14 @@ import dev.leasehold.ha.maintenance.DrainedGuests;
 import dev.leasehold.ha.maintenance.StoppedGuestMover;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
-import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.Report;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /**
  * Moves one guest, wherever it is. Only a running guest's own host knows its jobs and can send it,
@@ -29,15 +27,6 @@ import java.util.regex.Pattern;
  * host. Each method returns an exit code.
  */
 record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
-
-  /** This variable is set for a forwarded command, which must not be forwarded again. */
-  private static final String FORWARDED = "LEASEHOLD_FORWARDED";
-
-  private static final int SSH_FAILED = 255;
-
-  /** Matches a libvirt URI that uses ssh. The group is {@code [USER@]HOST[:PORT]}. */
-  private static final Pattern OVER_SSH =
-      Pattern.compile("qemu\\+(?:lib)?ssh2?://(\\w[\\w.@:-]*)/.*");
 
   /** Moves one guest, given by its name or its UUID, and returns the command's exit code. */
   int move(String guest, Optional<String> target) throws IOException, Failure {
@@ -115,37 +104,15 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
   /** Runs the command on a host whose name comes from the user or from a sealed record. */
   private int forward(String other, UUID guest, String name, String target)
       throws IOException, Failure {
-    String command =
-        "leasehold migrate " + (mayMoveCold ? "--cold " : "") + (isDryRun ? "--dry-run " : "");
-    Matcher uri = OVER_SSH.matcher(host.config().maintenance().uriOf(other));
-    if (uri.matches() && System.getenv(FORWARDED) == null) {
-      int code =
-          new ProcessBuilder(
-                  "ssh",
-                  "-n",
-                  "-T",
-                  "-x",
-                  "-oConnectTimeout=10",
-                  "ssh://" + uri.group(1),
-                  "env " + FORWARDED + "=1 " + command + guest + " " + ShellWord.of(target))
-              .inheritIO()
-              .start()
-              .onExit()
-              .join()
-              .exitValue();
-      if (code != SSH_FAILED) {
-        return code;
-      }
+    List<String> arguments = new ArrayList<>(List.of("migrate"));
+    if (mayMoveCold) {
+      arguments.add("--cold");
     }
-    throw new Failure(
-        ExitCode.NO,
-        "host %s must move guest %s, and is not reached by ssh\nRun this there: %s%s %s"
-            .formatted(
-                Printable.line(other),
-                Printable.line(name),
-                command,
-                ShellWord.of(name),
-                ShellWord.of(target)));
+    if (isDryRun) {
+      arguments.add("--dry-run");
+    }
+    arguments.addAll(List.of(guest.toString(), target));
+    return host.forward(other, "move guest " + name, arguments);
   }
 
   // ---- a stopped guest ----

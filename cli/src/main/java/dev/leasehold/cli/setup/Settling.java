@@ -108,6 +108,12 @@ final class Settling {
     }
     terminal.print((status.out() + status.err()).lines().findFirst().orElse("") + "\n");
     printToDo(plan.toDo().isEmpty() ? missingForHa() : plan.toDo(), terminal);
+    printToDo(
+        FailoverInquiry.tryConnections(leases, Configuration.read(Optional.empty()).config(), terminal)
+            .stream()
+            .map(it -> it.cause() + "; " + it.remedy())
+            .toList(),
+        terminal);
     boolean isSetUp = joined && status.code() == ExitCode.NO.number() && areOnlyGuestsDown();
     int code = isSetUp ? ExitCode.OK.number() : status.code();
     return guests.isEmpty() ? plan.exitCode(code) : ExitCode.NO.number();

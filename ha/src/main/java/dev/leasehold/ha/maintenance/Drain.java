@@ -8,6 +8,7 @@ import dev.leasehold.ha.maintenance.DrainPlan.Stay;
 import dev.leasehold.ha.maintenance.DrainPlan.Step;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore.Offer;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -71,6 +72,15 @@ public final class Drain {
 
     /** Reads what is known of all guests and hosts; empty in a cluster without HA. */
     Optional<FailoverFacts> facts() throws IOException;
+
+    /**
+     * Returns those of some hosts to which a migration cannot connect. Each host is tried once, and
+     * the user is then told how to mend its connection.
+     */
+    List<String> unconnected(List<String> hosts);
+
+    /** Makes {@link #unconnected} try a host again. */
+    void doubtConnection(String host);
 
     /** Finds out how slow the storage is now. */
     StoragePace pace();
@@ -206,11 +216,16 @@ public final class Drain {
     long unpublished = hasRecord(guest, facts()) ? 0 : guest.memory();
     Set<String> failed = new HashSet<>();
     List<String> causes = new ArrayList<>();
+    boolean isNetworkSuspect = false;
     while (true) {
       Step step = plan(guest, request(failed), Optional.empty());
       if (!failed.isEmpty() && (failed.size() >= MAX_HOSTS || !(step instanceof Migrate))) {
         // A host to which the guest could not migrate may still be able to start it.
-        step = plan(guest, request(Set.of()), Optional.of(String.join("; ", causes)));
+        String cause = String.join("; ", causes);
+        step =
+            isNetworkSuspect
+                ? new Stay(Optional.empty(), cause, false)
+                : plan(guest, request(Set.of()), Optional.of(cause));
       }
       if (port.isInterrupted()) {
         return "stays: " + INTERRUPTED;
@@ -231,6 +246,11 @@ public final class Drain {
             return "migrated to " + host + warningAbout(host);
           }
           failed.add(host);
+          port.doubtConnection(host);
+          // A connection that loses its packets looks like a migration that does not converge.
+          isNetworkSuspect |=
+              HostConnections.isBlamedBy(failure.get())
+                  || failure.get().startsWith(Convergence.GIVEN_UP);
           causes.add(
               isDrained(host)
                   ? "host " + host + " is being drained too"
@@ -278,7 +298,7 @@ public final class Drain {
 
   /** Plans a cold move once more, and says why it must not happen after all; empty if it may. */
   private Optional<String> objection(HostedGuest guest, MoveCold move) throws IOException {
-    Request request = new Request(machine, Optional.of(move.host()), Set.of(), true);
+    Request request = new Request(machine, Optional.of(move.host()), Set.of(), List.of(), true);
     Step step = plan(guest, request, Optional.of(move.cause()));
     if (port.isInterrupted()) {
       return Optional.of(INTERRUPTED);
@@ -296,7 +316,19 @@ public final class Drain {
   }
 
   private Request request(Set<String> excluded) {
-    return new Request(machine, target, Set.copyOf(excluded), mayMoveCold);
+    return new Request(machine, target, Set.copyOf(excluded), List.of(), mayMoveCold);
+  }
+
+  /** Tries the connections to the hosts that may get guests, and notes those that fail. */
+  private Request withConnections(Request request) throws IOException {
+    FailoverFacts facts = facts();
+    List<String> takers =
+        facts.liveOffers().stream()
+            .filter(it -> !it.machine().equals(machine) && it.obstacle().isEmpty())
+            .filter(it -> !facts.policyOf(it.machine()).drained())
+            .map(Offer::host)
+            .toList();
+    return request.withUnconnected(port.unconnected(target.map(List::of).orElse(takers)));
   }
 
   private Step plan(HostedGuest guest, Request request, Optional<String> failure)
@@ -312,7 +344,7 @@ public final class Drain {
   private List<Step> plan(List<HostedGuest> guests, Request request, Optional<String> failure)
       throws IOException {
     for (int pauses = 0; ; pauses++) {
-      DrainPlan plan = new DrainPlan(request, facts(), unrecorded, port::obstacleOn);
+      DrainPlan plan = new DrainPlan(withConnections(request), facts(), unrecorded, port::obstacleOn);
       List<Step> steps = new ArrayList<>();
       for (HostedGuest guest : guests) {
         steps.add(

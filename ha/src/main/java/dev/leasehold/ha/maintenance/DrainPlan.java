@@ -67,11 +67,27 @@ final class DrainPlan {
    * @param machine the id of the host that is drained
    * @param target the only host that is to get guests, if the user has named one
    * @param excluded the names of the hosts that are not to be chosen
+   * @param unconnected the names of the hosts to which a migration cannot connect. They get no
+   *     guest. No guest moves cold meanwhile, because it might migrate to one of them
    */
   record Request(
-      String machine, Optional<String> target, Set<String> excluded, boolean mayMoveCold) {
+      String machine,
+      Optional<String> target,
+      Set<String> excluded,
+      List<String> unconnected,
+      boolean mayMoveCold) {
     boolean allows(String host) {
-      return !excluded.contains(host) && target.map(host::equalsIgnoreCase).orElse(true);
+      return !excluded.contains(host)
+          && unconnected.stream().noneMatch(host::equalsIgnoreCase)
+          && target.map(host::equalsIgnoreCase).orElse(true);
+    }
+
+    Request withUnconnected(List<String> hosts) {
+      return new Request(machine, target, excluded, hosts, mayMoveCold);
+    }
+
+    String connectionFault() {
+      return "the connection to " + String.join(", ", unconnected) + " fails";
     }
   }
 
@@ -156,6 +172,10 @@ final class DrainPlan {
                         .map("it has "::concat));
     if (obstacle.isPresent()) {
       return new Stay(failure, obstacle.get(), false);
+    }
+    if (!request.unconnected().isEmpty()
+        && round.offers().stream().allMatch(it -> it.machine().equals(request.machine()))) {
+      return new Stay(failure, request.connectionFault(), false);
     }
     Optional<String> cause = failure.or(mobility::obstacleToMigration);
     if (unknownTarget.isPresent()) {
@@ -292,6 +312,9 @@ final class DrainPlan {
     }
     if (mobility.has(Limit.PAUSED)) {
       return noColdMove(move, "it is paused, and so cannot shut down", false);
+    }
+    if (!request.unconnected().isEmpty()) {
+      return noColdMove(move, request.connectionFault() + "; mend it, or name another host", false);
     }
     return request.mayMoveCold()
         ? move

@@ -112,6 +112,7 @@ public final class GuestMover {
   private final String machine;
   private final String name;
   private final UUID uuid;
+  private final Convergence convergence;
   private final Libvirt here;
   private final boolean isPersistent;
 
@@ -140,6 +141,7 @@ public final class GuestMover {
     this.store = store;
     this.name = guest.name();
     this.uuid = guest.uuid();
+    this.convergence = new Convergence(guest.memory());
     this.here = ports.libvirtAt().apply(config.libvirtUri());
     this.defined = DefinitionFiles.read(uuid, name);
     this.isPersistent = defined.isPresent();
@@ -166,7 +168,7 @@ public final class GuestMover {
     } catch (LibvirtException e) {
       // The call also fails if its connection is lost after the switch-over.
       if (process().isPresent() || !runsOn(there)) {
-        return Optional.of(e.message());
+        return Optional.of(causeOf(e));
       }
     }
     moveDefinition(host);
@@ -214,14 +216,20 @@ public final class GuestMover {
         .max(Comparator.comparing(Offer::at));
   }
 
+  /** Says why a migration has failed, in words by which {@link Drain} knows a network's fault. */
+  private String causeOf(LibvirtException error) {
+    return convergence.isGivenUp()
+        ? convergence.failure()
+        : (error.isRefusal() ? "" : "no connection: ") + error.message();
+  }
+
   private void watch(Libvirt.Migration migration, String host, BooleanSupplier isCancelled)
       throws LibvirtException {
     BooleanSupplier isLate = deadline(BEGIN);
     boolean hasBegun = false;
     do {
-      ports
-          .progress()
-          .accept("migrating %s to %s: %d %%".formatted(name, host, migration.percent()));
+      String progress = convergence.note(migration.percent(), ports.clock().bootNanos());
+      ports.progress().accept("migrating %s to %s: %s".formatted(name, host, progress));
       boolean migrates = process().filter(it -> it.status().migrates()).isPresent();
       hasBegun |= migrates || process().isEmpty();
       if (!hasBegun && isLate.getAsBoolean()) {
@@ -229,7 +237,7 @@ public final class GuestMover {
         throw LibvirtException.unanswered(
             "libvirt has not begun the migration within %d s".formatted(BEGIN.toSeconds()));
       }
-      if (isCancelled.getAsBoolean()) {
+      if (isCancelled.getAsBoolean() || (migrates && convergence.isGivenUp())) {
         if (migrates) {
           // libvirt refuses this once the guest switches over, and the migration then completes.
           var _ = failureOf(() -> here.abortJob(uuid));

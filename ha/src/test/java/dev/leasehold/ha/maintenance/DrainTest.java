@@ -30,6 +30,7 @@ import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Drains of kvm1, beside kvm2 with 100 MiB and kvm3 with 70 MiB. */
 class DrainTest implements Drain.DrainPort {
@@ -51,6 +52,9 @@ class DrainTest implements Drain.DrainPort {
   /** What the libvirt of each other host lacks for a guest without a record. */
   private Optional<String> lackedElsewhere = Optional.empty();
 
+  private final Set<String> unconnected = new HashSet<>();
+  private final Map<String, Boolean> foundUnconnected = new HashMap<>();
+  private String refusal = "no";
   private Runnable beforeShutdown = () -> {};
   private final List<String> told = new ArrayList<>();
   private final List<String> done = new ArrayList<>();
@@ -258,6 +262,50 @@ class DrainTest implements Drain.DrainPort {
   }
 
   @Test
+  void withoutAnyConnectionNoMigrationIsPromisedAndNothingMovesCold() throws IOException {
+    runs("a", 1);
+    unconnected.addAll(List.of("kvm2", "kvm3"));
+    assertThat(foretold(true)).containsExactly("a stays: the connection to kvm2, kvm3 fails");
+  }
+
+  @Test
+  void aHostWithoutAConnectionIsPassedOverButNotForAColdMove() throws IOException {
+    runs("a", 1);
+    runs("b", 1);
+    unconnected.add("kvm2");
+    refused.add("b>kvm3");
+    assertThat(drain(true).run()).containsExactly("b");
+    assertThat(told.getLast()).contains("it cannot be moved cold: the connection to kvm2 fails");
+    assertThat(new Drain(this, "m1", Optional.of("kvm3"), true).run()).isEmpty();
+    assertThat(done).containsExactly("a>kvm3", "b by record>kvm3");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "unable to connect to server at 'kvm2:49152': No route to host",
+        "Unable to resolve address 'kvm2.lan' service '49152': Name or service not known",
+        "operation failed: Lost connection to destination host",
+        "no connection: End of file while reading data",
+        Convergence.GIVEN_UP
+      })
+  void aMigrationThatTheNetworkMayHaveFailedLeadsToNoColdMove(String error) throws IOException {
+    runs("a", 1);
+    refusal = error;
+    refused.addAll(List.of("a>kvm2", "a>kvm3"));
+    assertThat(drain(true).run()).containsExactly("a");
+    assertThat(told.getLast()).endsWith(error);
+  }
+
+  @Test
+  void aConnectionIsTriedAgainAfterAnErrorInUnknownWords() throws IOException {
+    runs("a", 1);
+    refused.addAll(List.of("a>kvm2", "a>kvm3"));
+    meanwhile = () -> unconnected.add("kvm2");
+    assertThat(drain(true).run()).containsExactly("a");
+  }
+
+  @Test
   void aHostThatBeginsItsOwnDrainGetsNoGuest() throws IOException {
     runs("a", 1);
     meanwhile = () -> policies.put("m2", Policy.DEFAULT.withDrained(true));
@@ -388,7 +436,7 @@ class DrainTest implements Drain.DrainPort {
   public Optional<String> migrate(HostedGuest guest, String host, BooleanSupplier isCancelled) {
     meanwhile.run();
     if (isCancelled.getAsBoolean() || refused.contains(guest.name() + ">" + host)) {
-      return Optional.of("no");
+      return Optional.of(refusal);
     }
     here.remove(guest.name());
     records.computeIfPresent(
@@ -429,6 +477,18 @@ class DrainTest implements Drain.DrainPort {
       done.add(guest.name() + (record.isPresent() ? " by record>" : " by definition>") + host);
     }
     return objection;
+  }
+
+  @Override
+  public List<String> unconnected(List<String> hosts) {
+    return hosts.stream()
+        .filter(it -> foundUnconnected.computeIfAbsent(it, unconnected::contains))
+        .toList();
+  }
+
+  @Override
+  public void doubtConnection(String host) {
+    foundUnconnected.remove(host);
   }
 
   @Override
