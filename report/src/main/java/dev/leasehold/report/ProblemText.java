@@ -234,6 +234,18 @@ public final class ProblemText {
       case FENCE_FAILED ->
           new Words(cause, "check that host, and confirm it as fenced only if its power is off");
       case DUPLICATE_UUID -> new Words("guest %s is a copy: %s".formatted(guest, cause));
+      case NAMESAKE ->
+          new Words(
+              "guest %s is defined a second time, with the same disks: %s".formatted(guest, cause),
+              "do not start it here, never delete it with its storage, and correct the playbook"
+                  + " that has defined it. Leasehold puts this definition aside when it brings"
+                  + " the guest here");
+      case NAMESAKE_HAS_RUN ->
+          new Words(
+              "two guests with the name %s have run on the same disks: %s".formatted(guest, cause),
+              "check the data, shut the wrong guest down, and remove it on its host with \"virsh"
+                  + " undefine --keep-nvram --keep-tpm UUID\", or with \"leasehold guests UUID"
+                  + " --forget\" if that host is gone");
       case LATE_WRITES ->
           problem.time(Field.UNTIL).isPresent()
               ? new Words(

@@ -3,6 +3,7 @@ package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.StateDirectory;
@@ -134,7 +135,7 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
       return ExitCode.NO.number();
     }
     if (!isDryRun) {
-      mover.fetch(record, host::printLine);
+      mover.fetch(record, HostPorts.clock().wallTime(), host::printLine);
       host.awaitEffect();
     }
     host.printLine(

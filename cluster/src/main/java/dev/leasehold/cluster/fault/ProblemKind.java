@@ -157,6 +157,12 @@ public enum ProblemKind {
   /** A guest on this host has the UUID of another guest, and so has no HA. */
   DUPLICATE_UUID(Severity.WARNING),
 
+  /** A definition on this host has the name and the disks of another host's guest, but never ran. */
+  NAMESAKE(Severity.WARNING),
+
+  /** Two guests with one name and different UUIDs have both run on the same disks. */
+  NAMESAKE_HAS_RUN(Severity.CRITICAL),
+
   /** The failover record of a guest is damaged, forged, or older than one that was seen. */
   GUEST_RECORD_DAMAGED(Severity.WARNING),
 
@@ -320,6 +326,7 @@ public enum ProblemKind {
           HOST_DRAINED,
           DEFINITION_NOT_KEPT,
           RECORD_INCOMPLETE,
+          NAMESAKE,
           HOST_LOSS_NOT_COVERED,
           HOST_WITHOUT_HA,
           STORAGE_NEARLY_FULL,

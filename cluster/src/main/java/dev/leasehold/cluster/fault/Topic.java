@@ -106,6 +106,8 @@ public enum Topic {
           GUESTS_STOPPED,
           HOST_SILENT,
           FENCE_FAILED,
+          NAMESAKE,
+          NAMESAKE_HAS_RUN,
           DUPLICATE_UUID ->
           FAILOVER;
       case STORAGE_OUTAGE,

@@ -109,6 +109,8 @@ public final class ProblemRules {
           HOST_LOSS_NOT_COVERED,
           NO_CARRIER,
           GUEST_RECORD_DAMAGED,
+          NAMESAKE,
+          NAMESAKE_HAS_RUN,
           DUPLICATE_UUID ->
           true;
       default -> false;

@@ -11,6 +11,7 @@ import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.ha.control.ClusterSnapshot;
+import dev.leasehold.ha.host.Destination;
 import dev.leasehold.ha.host.DrainArrivals;
 import dev.leasehold.ha.host.GuestChecker;
 import dev.leasehold.ha.host.LocalCheck;
@@ -21,11 +22,12 @@ import dev.leasehold.ha.placement.FailoverWarnings;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.ha.record.Policy;
 import dev.leasehold.ha.record.PollInterval;
 import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.lease.Member;
-import dev.leasehold.libvirt.client.Capabilities;
+import dev.leasehold.libvirt.client.Libvirt;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -49,6 +51,8 @@ final class FailoverOutlook {
   private final GuestStore store;
   private final Records hostRecords;
   private final StoreWatch watch;
+  private final String machine;
+  private final LocalCheck local;
   private final GuestChecker checker;
   private final DrainArrivals arrivals;
   private final FailoverWarnings warnings = new FailoverWarnings();
@@ -74,15 +78,23 @@ final class FailoverOutlook {
       Records hostRecords,
       StoreWatch watch,
       String machine,
-      Capabilities libvirt) {
+      Libvirt libvirt) {
     this.context = context;
     this.store = store;
     this.hostRecords = hostRecords;
     this.watch = watch;
-    this.checker =
-        new GuestChecker(
-            new LocalCheck(config, store, watch, machine, libvirt, context.clock()::bootNanos));
-    this.arrivals = new DrainArrivals(machine);
+    this.machine = machine;
+    this.local = new LocalCheck(config, store, watch, machine, libvirt, context.clock()::bootNanos);
+    this.checker = new GuestChecker(local);
+    this.arrivals =
+        new DrainArrivals(
+            machine,
+            guest -> {
+              Destination.activateVolumes(guest);
+              new OldDefinitions(libvirt, context.environment().stateDirectory())
+                  .putNamesakeAside(guest, store, context.clock().wallTime())
+                  .ifPresent(context.log()::info);
+            });
     this.forecastDue = context.clock().bootNanos();
     this.expiryDue = forecastDue;
     this.diskCheckDue = forecastDue;
@@ -101,7 +113,7 @@ final class FailoverOutlook {
     return diskFault;
   }
 
-  /** Returns the hosts without HA, and the hosts whose guests would not all fail over. */
+  /** Returns the namesakes, the hosts without HA, and those whose guests would not all fail over. */
   List<Problem> problems() {
     return problems;
   }
@@ -178,6 +190,7 @@ final class FailoverOutlook {
     }
     found.sort(Comparator.comparing(problem -> problem.get(Field.HOST)));
     found.addAll(warnings.lostCover(facts, now));
+    found.addAll(Namesake.problems(facts.records(), machine, local.inventory()::namesakeOf));
     problems = List.copyOf(found);
     policies = facts.policies();
   }

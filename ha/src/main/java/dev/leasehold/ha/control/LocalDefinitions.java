@@ -6,6 +6,7 @@ import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.Namesake;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +26,11 @@ public interface LocalDefinitions {
    * @param name the name under which it is probably defined
    */
   Optional<Definition.Local> find(UUID guest, String name);
+
+  /** Returns the definition that has a guest's name and another UUID, if this host has one. */
+  default Optional<Namesake> namesakeOf(GuestRecord guest) {
+    return Optional.empty();
+  }
 
   /** Returns the guests that libvirt is going to autostart; none if it has done so in this boot. */
   Map<UUID, GuestNote.Autostart> autostarts() throws IOException;

@@ -10,6 +10,7 @@ import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Leftovers;
+import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.Guest;
@@ -159,8 +160,11 @@ final class Starter {
     FirmwareFiles firmware = ports.definitions().firmware(kept);
     // This comes first, because a new definition of the guest would make its files suspect.
     Set<FirmwareKind> fromRecord = firmwareFromRecord(begun, firmware);
-    GuestStarts.Restart restart =
-        ports.starts().prepare(kept, originOf(begun, me), cluster.lostAt(begun));
+    GuestStarts.Origin origin = originOf(begun, me);
+    if (origin == GuestStarts.Origin.OTHER_HOST) {
+      putNamesakeAside(begun);
+    }
+    GuestStarts.Restart restart = ports.starts().prepare(kept, origin, cluster.lostAt(begun));
     firmware.restore(kept.archive(), fromRecord);
     ledger.change(it -> it.withRestart(Optional.of(begun)));
     try {
@@ -178,6 +182,15 @@ final class Starter {
     }
     ledger.change(it -> it.withRestart(Optional.empty()));
     return restart.leftOut();
+  }
+
+  private void putNamesakeAside(GuestRecord guest) throws IOException {
+    Optional<Namesake> namesake = ports.definitions().namesakeOf(guest);
+    if (namesake.isPresent()) {
+      namesake.get().requireHarmless(ports.store());
+      ports.starts().undefine(namesake.get().uuid(), namesake.get().definition());
+      ports.daemon().log(System.Logger.Level.INFO, namesake.get().putAsideMessage());
+    }
   }
 
   private GuestStarts.Origin originOf(GuestRecord lost, Member me) {
@@ -355,11 +368,30 @@ final class Starter {
     try {
       if (defined.isPresent()
           && !ports.processes().hasProcess(ledger.uuid(), defined.get().name())) {
+        requireNoNamesake(defined.get().name());
         ports.starts().autostart(ledger.uuid(), defined.get().name());
       }
       return Optional.empty();
     } catch (IOException e) {
       return Optional.of(Reason.of(e));
+    }
+  }
+
+  /** Keeps a namesake from taking the disks of a guest that is stopped, or has yet to fail over. */
+  private void requireNoNamesake(String name) throws IOException {
+    List<GuestRecord> records = cluster.last().map(it -> it.facts().records()).orElse(List.of());
+    for (GuestRecord other : records) {
+      if (other.guest().name().equals(name)
+          && Namesake.livesElsewhere(other, ports.settings().machine())
+          && ports
+              .definitions()
+              .namesakeOf(other)
+              .filter(it -> it.kind(records) == Namesake.Kind.HARMLESS)
+              .isPresent()) {
+        throw new IOException(
+            "it has the name and the disks of a guest of host %s, but another UUID; see \"leasehold status\""
+                .formatted(other.run().host()));
+      }
     }
   }
 

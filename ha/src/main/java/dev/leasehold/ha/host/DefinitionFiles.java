@@ -12,6 +12,7 @@ import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.DirectoryChanges;
@@ -56,7 +57,7 @@ public final class DefinitionFiles implements LocalDefinitions {
   private final Clock clock;
   private final Consumer<String> log;
 
-  /** Finds the name under which a UUID is defined. Guarded by itself. */
+  /** Finds namesakes, and the name under which a UUID is defined. Guarded by itself. */
   private final HostInventory inventory = new HostInventory();
 
   /**
@@ -94,21 +95,36 @@ public final class DefinitionFiles implements LocalDefinitions {
 
   /** Reads the definition of the named guest; empty if it is missing, or has another UUID. */
   public static Optional<Definition.Local> read(UUID guest, String name) {
-    Optional<Instant> written = LibvirtFiles.written(GuestFiles.DEFINITIONS, name);
-    return written
-        .flatMap(_ -> LibvirtFiles.read(GuestFiles.DEFINITIONS, name))
-        .flatMap(
-            xml ->
-                Domain.parse(xml, GuestFiles.DEFINITIONS)
-                    .filter(it -> it.uuid().equals(guest))
-                    .map(
-                        it ->
-                            new Definition.Local(
-                                name,
-                                xml,
-                                GuestDisks.exclusive(it),
-                                written.orElseThrow(),
-                                GuestFiles.hasAutostart(name))));
+    return readIn(GuestFiles.DEFINITIONS, name)
+        .filter(it -> it.domain().uuid().equals(guest))
+        .map(ParsedDefinition::file);
+  }
+
+  /** The file of a definition, and what it says. */
+  record ParsedDefinition(Domain domain, Definition.Local file) {}
+
+  /** Reads the definition with a name, whichever UUID it has. */
+  static Optional<ParsedDefinition> readIn(Path directory, String name) {
+    Optional<Instant> written = LibvirtFiles.written(directory, name);
+    Optional<String> xml = written.flatMap(_ -> LibvirtFiles.read(directory, name));
+    return xml.flatMap(it -> Domain.parse(it, directory))
+        .map(
+            it ->
+                new ParsedDefinition(
+                    it,
+                    new Definition.Local(
+                        name,
+                        xml.orElseThrow(),
+                        GuestDisks.exclusive(it),
+                        written.orElseThrow(),
+                        GuestFiles.hasAutostart(name))));
+  }
+
+  @Override
+  public Optional<Namesake> namesakeOf(GuestRecord guest) {
+    synchronized (inventory) {
+      return inventory.next().namesakeOf(guest);
+    }
   }
 
   @Override

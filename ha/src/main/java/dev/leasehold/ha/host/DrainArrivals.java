@@ -13,13 +13,22 @@ import java.util.Map;
 import java.util.UUID;
 
 /**
- * Activates the logical volumes of the guests that drains are about to migrate to this host.
- * libvirt refuses a migration to a missing disk before it asks for any lease, so a drain announces
- * the guest in its host's policy ({@link Activation}), and waits for the answer in this host's
- * offer. A restarted daemon answers an open request again, which does no harm. Not thread-safe.
+ * Prepares this host for the guests that drains are about to migrate to it. libvirt refuses a
+ * migration to an inactive logical volume or onto a namesake before it asks for any lease. So a
+ * drain announces the guest in its host's policy ({@link Activation}), and waits for the answer in
+ * this host's offer. A restarted daemon answers an open request again, which does no harm. Not
+ * thread-safe.
  */
 public final class DrainArrivals {
+  /** Makes this host ready for one guest. */
+  @FunctionalInterface
+  public interface ArrivalPreparation {
+    /** Activates the guest's logical volumes, and puts its namesake aside. */
+    void prepareFor(GuestRecord guest) throws IOException;
+  }
+
   private final String machine;
+  private final ArrivalPreparation preparation;
   private Map<UUID, String> answers = Map.of();
 
   /**
@@ -27,12 +36,13 @@ public final class DrainArrivals {
    *
    * @param machine the id of this host, by which a drain names it as the destination of a guest
    */
-  public DrainArrivals(String machine) {
+  public DrainArrivals(String machine, ArrivalPreparation preparation) {
     this.machine = machine;
+    this.preparation = preparation;
   }
 
   /**
-   * Carries out the new requests among these policies. Blocks for as long as LVM does.
+   * Carries out the new requests among these policies. Blocks while LVM or libvirt does.
    *
    * @return for the id of each open request, why it has failed, or else an empty text
    */
@@ -55,7 +65,7 @@ public final class DrainArrivals {
               .filter(it -> it.uuid().equals(guest))
               .findAny()
               .orElseThrow(() -> new IOException("the guest's record cannot be read on this host"));
-      Destination.activateVolumes(record);
+      preparation.prepareFor(record);
       return "";
     } catch (IOException e) {
       return Reason.of(e);

@@ -122,7 +122,7 @@ public final class GuestChecker {
         && port.nanos() - routineDue < 0) {
       return verdicts;
     }
-    HostInventory host = port.inventory();
+    HostInventory host = port.inventory().with(records);
     if (!records.isEmpty() && port.nanos() - inventoryDue >= 0) {
       evaluateAll(host);
     }

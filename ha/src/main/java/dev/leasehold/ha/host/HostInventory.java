@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.host;
 
+import dev.leasehold.ha.host.DefinitionFiles.ParsedDefinition;
 import dev.leasehold.ha.record.FailoverObstacle;
+import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.HugePages;
+import dev.leasehold.ha.record.Namesake;
+import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.DirectoryScan;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.HostNeeds.Need;
@@ -50,11 +54,19 @@ public final class HostInventory {
 
   private final DirectoryScan<Guests> definitions;
   private final DirectoryScan<Guests> statusFiles;
+  private final List<GuestRecord> records;
   private @Nullable Guests defined;
   private @Nullable Guests running;
 
-  /** The guests that have a file in one of libvirt's directories. */
-  private record Guests(Map<String, String> uuidsByName, Map<String, String> namesByUuid) {
+  /**
+   * The guests that have a file in one of libvirt's directories.
+   *
+   * @param parsed the definitions of the namesakes that have been looked at, by their names
+   */
+  private record Guests(
+      Map<String, String> uuidsByName,
+      Map<String, String> namesByUuid,
+      Map<String, Optional<ParsedDefinition>> parsed) {
     static DirectoryScan<Guests> in(Path directory) {
       return new DirectoryScan<>(directory, () -> read(directory));
     }
@@ -69,7 +81,7 @@ public final class HostInventory {
       }
       Map<String, String> names = new HashMap<>();
       uuids.forEach((name, uuid) -> names.put(uuid, name));
-      return new Guests(uuids, names);
+      return new Guests(uuids, names, new HashMap<>());
     }
 
     boolean has(String name) {
@@ -91,14 +103,16 @@ public final class HostInventory {
     this(
         root,
         Guests.in(root.resolve("etc/libvirt/qemu")),
-        Guests.in(root.resolve("run/libvirt/qemu")));
+        Guests.in(root.resolve("run/libvirt/qemu")),
+        List.of());
   }
 
   private HostInventory(
-      Path root, DirectoryScan<Guests> definitions, DirectoryScan<Guests> statusFiles) {
+      Path root, DirectoryScan<Guests> definitions, DirectoryScan<Guests> statusFiles, List<GuestRecord> records) {
     this.root = root;
     this.definitions = definitions;
     this.statusFiles = statusFiles;
+    this.records = records;
   }
 
   /**
@@ -106,7 +120,12 @@ public final class HostInventory {
    * changed. One thread must make all checks of guests against this inventory and its successors.
    */
   public HostInventory next() {
-    return new HostInventory(root, definitions, statusFiles);
+    return with(records);
+  }
+
+  /** Like {@link #next}, for an inventory that knows by these records which guests have run. */
+  HostInventory with(List<GuestRecord> current) {
+    return new HostInventory(root, definitions, statusFiles, current);
   }
 
   /**
@@ -341,8 +360,49 @@ public final class HostInventory {
     String id = uuid.toString();
     return defined().hasOtherCalled(name, id)
         || running().hasOtherCalled(name, id)
-        || !name.equals(definedName(uuid).orElse(name))
-        || !name.equals(running().namesByUuid().getOrDefault(id, name));
+        || hasUnderOtherName(uuid, name);
+  }
+
+  /** Whether a guest with this UUID has another name here. */
+  boolean hasUnderOtherName(UUID uuid, String name) {
+    return !name.equals(definedName(uuid).orElse(name))
+        || !name.equals(running().namesByUuid().getOrDefault(uuid.toString(), name));
+  }
+
+  /** Returns the definition that has a guest's name and another UUID, if this host has one. */
+  public Optional<Namesake> namesakeOf(GuestRecord guest) {
+    String name = guest.guest().name();
+    if (!defines(name) || !defined().hasOtherCalled(name, guest.uuid().toString())) {
+      return Optional.empty();
+    }
+    Path saved = root.resolve("var/lib/libvirt/qemu/save");
+    return defined()
+        .parsed()
+        .computeIfAbsent(name, this::parse)
+        .filter(it -> !it.domain().uuid().equals(guest.uuid()))
+        .map(
+            it ->
+                new Namesake(
+                    guest,
+                    it.domain().uuid(),
+                    it.file(),
+                    Stream.of(
+                            it.file().disks(),
+                            GuestDisks.unleased(it.domain(), _ -> false),
+                            it.domain().unresolvedVolumes())
+                        .flatMap(List::stream)
+                        .toList(),
+                    process(name).isPresent(),
+                    LibvirtFiles.changed(saved, name + ".save").isPresent()));
+  }
+
+  private Optional<ParsedDefinition> parse(String name) {
+    return DefinitionFiles.readIn(root.resolve("etc/libvirt/qemu"), name);
+  }
+
+  /** Says why a namesake keeps its guest from this host; empty if it would be put aside. */
+  Optional<FailoverObstacle> obstacleOf(Namesake namesake) {
+    return namesake.obstacle(records);
   }
 
   private Guests defined() {

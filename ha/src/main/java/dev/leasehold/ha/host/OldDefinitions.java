@@ -4,11 +4,17 @@ package dev.leasehold.ha.host;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecords;
+import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.libvirt.client.Libvirt;
+import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.domain.SnapshotList;
 import dev.leasehold.linux.OpenDirectory;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -22,6 +28,7 @@ import java.util.regex.Pattern;
 
 /**
  * Puts aside what this host has of a guest that lives on another host, and undefines that guest.
+ * A harmless {@link Namesake} is put aside in the same way.
  *
  * <p>The definition and the metadata of snapshots and checkpoints are copied to {@code
  * guests/replaced} in the state directory. They are small and may be the only copy, so they stay
@@ -66,6 +73,48 @@ public record OldDefinitions(Libvirt libvirt, Path state) {
     }
   }
 
+  /**
+   * Frees the name of a guest that is about to be migrated or fetched to this host.
+   *
+   * @return a line for the administrator, if a namesake was put aside
+   * @throws IOException if a namesake stays
+   */
+  public Optional<String> putNamesakeAside(GuestRecord guest, GuestRecords store, Instant now)
+      throws IOException {
+    Optional<Namesake> namesake = new HostInventory().namesakeOf(guest);
+    if (namesake.isPresent()) {
+      namesake.get().requireHarmless(store);
+      GuestFiles.definitionOf(guest.guest().name()).ifPresent(this::keepVariables);
+      undefine(namesake.get().uuid(), namesake.get().definition(), now);
+    }
+    return namesake.map(Namesake::putAsideMessage);
+  }
+
+  /**
+   * Copies the UEFI variables of a namesake. Their file goes by the guest's name, so a migration
+   * overwrites it. It is not renamed, because it may be the file of the arriving guest.
+   */
+  private void keepVariables(Domain namesake) {
+    Optional<Path> file =
+        GuestFiles.variables(namesake).filter(it -> Sharing.ofFile(it.toString()) == Sharing.LOCAL);
+    if (file.isPresent()) {
+      try (InputStream in = FirmwareFile.variables(file.get(), namesake).open();
+          OpenDirectory directory = openReplaced()) {
+        AtomicFile.replace(
+            directory,
+            namesake.name() + ".nvram." + namesake.uuid(),
+            out -> GuestArchive.copy(in, out, GuestArchive.MAX_PART_BYTES, () -> false),
+            0600);
+      } catch (IOException e) {
+        // The file is usually missing. A namesake that has never run has written nothing into it.
+      }
+    }
+  }
+
+  private OpenDirectory openReplaced() throws IOException {
+    return OpenDirectory.createWithParents(state.resolve("guests/replaced"));
+  }
+
   /** Keeps a copy of this host's definition of a guest, if there is one. */
   public Optional<ReplacedFile> keepBeforeReplacing(String name) throws IOException {
     Optional<String> old = LibvirtFiles.read(GuestFiles.DEFINITIONS, name);
@@ -91,8 +140,7 @@ public record OldDefinitions(Libvirt libvirt, Path state) {
    */
   private Path keep(String name, String text) throws IOException {
     byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
-    try (OpenDirectory directory =
-        OpenDirectory.createWithParents(state.resolve("guests/replaced"))) {
+    try (OpenDirectory directory = openReplaced()) {
       String file = "%s.%08x".formatted(name, Arrays.hashCode(bytes));
       AtomicFile.replace(directory, file, out -> out.write(bytes), 0600);
       return directory.path().resolve(file);

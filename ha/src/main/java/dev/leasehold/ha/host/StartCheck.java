@@ -3,6 +3,7 @@ package dev.leasehold.ha.host;
 
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.HostNeeds;
@@ -105,11 +106,18 @@ public final class StartCheck {
     if (isHome || refusal.isPresent()) {
       return refusal;
     }
-    if (host.defines(name) && hasOtherDisksHere()) {
+    Optional<Namesake> namesake = host.namesakeOf(record);
+    Optional<FailoverObstacle> ofNamesake = namesake.flatMap(host::obstacleOf);
+    if (ofNamesake.isPresent()) {
+      return ofNamesake;
+    }
+    if (namesake.isEmpty() && host.defines(name) && hasOtherDisksHere()) {
       return Optional.of(
           new FailoverObstacle("its definition here has other disks by now", "start it by hand"));
     }
-    if (host.conflictsWith(record.uuid(), name)) {
+    if (namesake.isEmpty()
+        ? host.conflictsWith(record.uuid(), name)
+        : host.hasUnderOtherName(record.uuid(), name)) {
       return Optional.of(
           new FailoverObstacle(
               "another guest here has its name or its UUID",

@@ -55,7 +55,7 @@ public final class GuestMover {
   /** How long libvirt on both hosts has to begin a migration. */
   private static final Duration BEGIN = Duration.ofMinutes(1);
 
-  /** How long the destination of a migration has to activate the guest's logical volumes. */
+  /** How long the destination of a migration has to prepare for the guest. */
   private static final Duration ACTIVATION = Duration.ofMinutes(1);
 
   /** How long a guest has to shut down. libvirt-guests allows as much. */
@@ -154,7 +154,7 @@ public final class GuestMover {
     try {
       there.ping(); // A migration would wait without end for a libvirt that hangs.
       keepsStandby = needsStandby(there);
-      Optional<String> inactive = activateVolumes(host, isCancelled);
+      Optional<String> inactive = announce(host, there, isCancelled);
       if (inactive.isPresent()) {
         return inactive;
       }
@@ -176,16 +176,18 @@ public final class GuestMover {
   }
 
   /**
-   * Has the daemon of another host activate the guest's logical volumes, and returns why it has
-   * failed. If that daemon does not answer, the migration is tried all the same, and libvirt
-   * refuses it if a volume is missing.
+   * Has the daemon of another host activate the guest's logical volumes and put its namesake
+   * aside, and returns why it has failed. If that daemon does not answer, the migration is tried
+   * all the same, and libvirt refuses it if a volume is missing or the name is taken.
    */
-  private Optional<String> activateVolumes(String host, BooleanSupplier isCancelled)
+  private Optional<String> announce(String host, Libvirt there, BooleanSupplier isCancelled)
       throws IOException {
-    Optional<GuestRecord> record =
-        record()
-            .filter(it -> it.guest().identities().stream().anyMatch(DiskIdentity::isLogicalVolume));
-    Optional<Offer> target = record.isPresent() ? offerOf(host) : Optional.empty();
+    Optional<GuestRecord> record = record();
+    boolean isNeeded =
+        record.isPresent()
+            && (record.get().guest().identities().stream().anyMatch(DiskIdentity::isLogicalVolume)
+                || there.hasOtherCalled(name, uuid));
+    Optional<Offer> target = isNeeded ? offerOf(host) : Optional.empty();
     if (record.isEmpty() || target.isEmpty()) {
       return Optional.empty();
     }
@@ -195,7 +197,7 @@ public final class GuestMover {
     try {
       boolean _ =
           await(
-              host + " to activate the volumes of " + name,
+              host + " to prepare for " + name,
               deadline(ACTIVATION),
               () -> isCancelled.getAsBoolean() || answerOf(host, request).isPresent());
       return isCancelled.getAsBoolean()

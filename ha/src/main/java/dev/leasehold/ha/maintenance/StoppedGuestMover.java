@@ -7,16 +7,19 @@ import dev.leasehold.ha.host.Destination;
 import dev.leasehold.ha.host.DiskIdentities;
 import dev.leasehold.ha.host.DiskSuccession;
 import dev.leasehold.ha.host.GuestFiles;
+import dev.leasehold.ha.host.HostInventory;
 import dev.leasehold.ha.host.OldDefinitions;
 import dev.leasehold.ha.host.ReplacedFile;
 import dev.leasehold.ha.host.StartPlan;
 import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.ha.record.UnfitReason;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.client.Virsh;
@@ -25,6 +28,7 @@ import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -55,7 +59,11 @@ public record StoppedGuestMover(
   /** Says why the guest must stay on its host; empty if it may move. Changes nothing. */
   public Optional<String> obstacle(GuestRecord record) throws IOException {
     Optional<String> xml = StartPlan.persistentIn(unchanged(record).archive());
-    return notStoppedReason(record).or(() -> obstacleHere(record, xml));
+    Optional<String> obstacle = notStoppedReason(record).or(() -> obstacleHere(record, xml));
+    Optional<Namesake> namesake = new HostInventory().namesakeOf(record);
+    return obstacle.isPresent() || namesake.isEmpty()
+        ? obstacle
+        : namesake.get().readObstacle(store).map(FailoverObstacle::message);
   }
 
   /**
@@ -64,8 +72,8 @@ public record StoppedGuestMover(
    * @param notice takes lines for the administrator
    * @throws IOException if libvirt or the storage fails, or the record has changed
    */
-  public void fetch(GuestRecord record, Consumer<String> notice) throws IOException {
-    Definition.Local defined = define(unchanged(record), notice);
+  public void fetch(GuestRecord record, Instant now, Consumer<String> notice) throws IOException {
+    Definition.Local defined = define(unchanged(record), now, notice);
     store.keep(
         record.fetchedBy(machine.id(), machine.name(), defined), unchanged(record).archive());
   }
@@ -151,7 +159,7 @@ public record StoppedGuestMover(
                     .refusal(record.withDisksOf(domain.get()), domain.get(), false));
   }
 
-  private Definition.Local define(RecordWithArchive kept, Consumer<String> notice)
+  private Definition.Local define(RecordWithArchive kept, Instant now, Consumer<String> notice)
       throws IOException {
     String xml = StartPlan.persistentIn(kept.archive()).orElseThrow();
     GuestRecord record = kept.record();
@@ -160,10 +168,9 @@ public record StoppedGuestMover(
     Destination here = new Destination(libvirt);
     Destination.activateVolumes(record);
     here.refreshPools(xml);
-    new OldDefinitions(libvirt, state)
-        .keepBeforeReplacing(name)
-        .map(ReplacedFile::message)
-        .ifPresent(notice);
+    OldDefinitions old = new OldDefinitions(libvirt, state);
+    old.putNamesakeAside(record, store, now).ifPresent(notice);
+    old.keepBeforeReplacing(name).map(ReplacedFile::message).ifPresent(notice);
     libvirt.define(xml);
     // A guest whose failover was held back gets its autostart when a person has started it.
     libvirt.setAutostart(record.uuid(), record.guest().autostart() && !record.wantsFailover());

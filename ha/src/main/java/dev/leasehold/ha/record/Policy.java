@@ -52,7 +52,8 @@ public record Policy(
   }
 
   /**
-   * Asks a host to activate the logical volumes of a guest that is about to migrate to it.
+   * Asks a host to prepare for a guest that is about to migrate to it: to activate its logical
+   * volumes, and to put its {@link Namesake} aside.
    *
    * @param id a random id, under which that host answers; see {@link Verdicts#activation}
    * @param target the machine id of that host

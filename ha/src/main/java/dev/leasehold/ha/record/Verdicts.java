@@ -155,7 +155,7 @@ public final class Verdicts {
   }
 
   /**
-   * Returns the host's answer to a drain: why it has not activated the volumes, or an empty text if
+   * Returns the host's answer to a drain: why it has not prepared for the guest, or an empty text if
    * it has. The result is absent until the host has answered.
    */
   public Optional<String> activation(Policy.Activation request) {

@@ -10,6 +10,7 @@ import dev.leasehold.ha.record.Policy.Activation;
 import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.ha.record.Verdicts;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -18,7 +19,8 @@ import org.junit.jupiter.api.Test;
 class DrainArrivalsTest {
   private static final GuestRecord WEB = SampleRecords.of("web");
 
-  private final DrainArrivals arrivals = new DrainArrivals("m2");
+  private final List<GuestRecord> prepared = new ArrayList<>();
+  private final DrainArrivals arrivals = new DrainArrivals("m2", prepared::add);
 
   /** Returns the answer as the drain reads it from the offer. */
   private Optional<String> answer(Activation request, List<GuestRecord> records)
@@ -41,5 +43,6 @@ class DrainArrivalsTest {
     assertThat(answer(first, List.of()).orElseThrow()).contains("record cannot be read");
     assertThat(answer(first, List.of(WEB)).orElseThrow()).contains("record cannot be read");
     assertThat(answer(request("m2"), List.of(WEB))).hasValue("");
+    assertThat(prepared).containsExactly(WEB);
   }
 }

@@ -47,6 +47,9 @@ public interface Libvirt extends Capabilities {
   /** Returns the state of a guest, which need not exist. */
   DomainState state(UUID guest) throws LibvirtException;
 
+  /** Whether a guest with another UUID than this one has a name, be it defined or running. */
+  boolean hasOtherCalled(String name, UUID guest) throws LibvirtException;
+
   /** Returns the persistent definition of a guest, with its passwords. */
   String persistentXml(UUID guest) throws LibvirtException;
 

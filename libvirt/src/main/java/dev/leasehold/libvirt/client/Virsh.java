@@ -104,7 +104,7 @@ public final class Virsh implements Libvirt {
     try {
       found = STATE.matcher(ask("", List.of("domstats", "--state", guest.toString())));
     } catch (LibvirtException e) {
-      if (e.isRefusal() && e.message().matches("(failed to get domain|Domain not found).*")) {
+      if (isUnknownGuest(e)) {
         return DomainState.UNKNOWN;
       }
       throw e;
@@ -116,6 +116,22 @@ public final class Virsh implements Libvirt {
     return state == DomainState.PAUSED_BY_IO_ERROR && lacksSpace(guest)
         ? DomainState.PAUSED_BY_LACK_OF_SPACE
         : state;
+  }
+
+  @Override
+  public boolean hasOtherCalled(String name, UUID guest) throws LibvirtException {
+    try {
+      return !ask("", List.of("domuuid", "--domain=" + name)).contains(guest.toString());
+    } catch (LibvirtException e) {
+      if (isUnknownGuest(e)) {
+        return false;
+      }
+      throw e;
+    }
+  }
+
+  private static boolean isUnknownGuest(LibvirtException e) {
+    return e.isRefusal() && e.message().matches("(failed to get domain|Domain not found).*");
   }
 
   /** Translates {@code virDomainState} and its reasons, which are part of libvirt's public API. */

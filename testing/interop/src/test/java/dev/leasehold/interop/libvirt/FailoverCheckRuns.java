@@ -42,7 +42,7 @@ class FailoverCheckRuns {
           "locked", "secret " + SECRET + " is not defined",
           "logged", "the directory " + OWN + "/logs is missing",
           "odd", "does not support arch",
-          "twin", "another guest here has its name or its UUID",
+          "twin", "another guest here has its name, but other disks",
           "viewed", "port 5977 of its display is in use");
 
   private static final List<String> PROMISED = List.of("big1", "db1", "mended");

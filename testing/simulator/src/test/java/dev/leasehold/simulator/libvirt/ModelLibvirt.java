@@ -245,6 +245,12 @@ final class ModelLibvirt implements Libvirt {
   }
 
   @Override
+  public boolean hasOtherCalled(String name, UUID guest) throws LibvirtException {
+    ping();
+    return (isPersistent || hasProcess) && name.equals(NAME) && !guest.equals(GUEST);
+  }
+
+  @Override
   public void resume(UUID guest) throws LibvirtException {
     require(hasProcess, "domain is not running");
     resumes++;
