@@ -75,10 +75,19 @@ refuses_second_start() {
   on kvm1 virsh undefine db2
 }
 
+names_missing_login() { # For a moment, root can log in only from kvm2 to kvm1.
+  on kvm1 mv /root/.ssh/known_hosts /root/known_hosts
+  prints kvm2 'leasehold check' 'on kvm1: .*ssh-copy-id root@kvm2' || fail 'check has not tried the way back'
+  prints kvm2 'leasehold drain kvm1 --cold --dry-run || true' 'web1 would stay: the connection to kvm2 fails' ||
+    fail 'the dry run has not tried the connection'
+  on kvm1 mv /root/known_hosts /root/.ssh/known_hosts
+}
+
 scene_setup() { # After the README's two commands, "check" has nothing to add, and a second start is refused.
   await_offers
   on_both 'leasehold check' >checked || fail "check has failed: see $PWD/checked"
   ! grep -qiE '^ *(warning|unsafe)' checked || fail 'check leaves something to do by hand'
+  names_missing_login
   nothing_is_delegated
   refuses_second_start
   undisturbed "${guests[@]}"
@@ -99,7 +108,7 @@ scene_patch_day() { # One host after the other is drained and rebooted, and gets
   local host
   await_offers
   for host in kvm1 kvm2; do
-    on $host leasehold drain
+    on kvm1 leasehold drain $host
     [ -z "$(defined $host)" ] || fail "$host still defines $(defined $host)"
     on $host systemctl --no-block reboot || true
     within 300 "the boot of $host" has_booted $host

@@ -313,6 +313,16 @@ class DrainRuns {
     assertThat(lab.sh("a", "cat /run/drain.out"))
         .contains("guest slow stays: the command was interrupted");
     assertThat(running(lab, "a")).containsExactly("slow");
+
+    // A command that ssh has forwarded is interrupted by the end of its input.
+    String forwarded =
+        """
+        timeout 60 sh -c 'until virsh domjobinfo slow | grep -q "Data processed"; do sleep 1; done' |
+          LEASEHOLD_FORWARDED=input %s drain
+        """
+            .formatted(lab.leasehold());
+    assertThat(lab.on("a", "sh", "-c", forwarded).failed().output())
+        .contains("guest slow stays: the command was interrupted");
     lab.destroy("a", "slow");
   }
 
@@ -407,7 +417,8 @@ class DrainRuns {
         .contains("libvirt on host mistyped cannot be reached")
         .doesNotContain("is drained");
     drain(lab, "a").succeeded();
-    drain(lab, "a", "--end").succeeded();
+    assertThat(drain(lab, "b", "laba", "--end").succeeded().output())
+        .contains("Host laba takes guests again");
     drainWithoutHa(lab);
     assertThat(lab.leasehold("b", "retire", "laba").failed().output())
         .contains("host laba is alive");
