@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
-import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.disk.StateDirectory;
@@ -20,12 +19,10 @@ import dev.leasehold.daemon.startup.Settings;
 import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.daemon.status.StatusProvider;
 import dev.leasehold.ha.host.ThisMachine;
-import dev.leasehold.report.status.GuestSource;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Supplier;
 
 /** Creates the services that a daemon's settings ask for, and starts them in order. */
 record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
@@ -45,7 +42,9 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
     ClusterService cluster = new ClusterService(context, config, settings.version());
     context.problems().mutes().follow(cluster.cluster()::mutes);
     FailoverService failover = new FailoverService(context, config, cluster);
-    StatusProvider status = statusProvider(settings, Optional.of(failover));
+    StatusProvider status =
+        new StatusProvider(
+            view(context, settings), Optional.of(failover), cluster.cluster()::hosts);
 
     startSanlock(config, status);
     starter.start(() -> cluster);
@@ -66,22 +65,17 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
     starter.start(cluster::unprotected);
     startFencing(config).ifPresent(fencing -> failover.fenceBy(fencing::wanted));
     starter.start(() -> new HistoryPublisher(context, cluster.cluster()));
-    startHttp(settings, status, cluster.cluster()::hosts);
+    startHttp(settings, status);
   }
 
   private void startWithoutLibvirt(Settings.Leases settings) throws IOException {
     LeaseholdConfig config = settings.config();
-    StatusProvider status = statusProvider(settings, Optional.empty());
+    StatusProvider status = new StatusProvider(view(context, settings), Optional.empty(), List::of);
 
     startSanlock(config, status);
     starter.start(() -> new UnprotectedLibvirt(context, config));
     Optional<FencingService> _ = startFencing(config);
-    startHttp(settings, status, List::of);
-  }
-
-  /** The status page and the commands share this provider, so that they show the same report. */
-  private StatusProvider statusProvider(Settings.Leases settings, Optional<GuestSource> guests) {
-    return new StatusProvider(view(context, settings), guests);
+    startHttp(settings, status);
   }
 
   /** A daemon that does not read leasehold.conf has its lease store in the default directory. */
@@ -112,11 +106,9 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
     return fencing;
   }
 
-  private void startHttp(
-      Settings.Leases settings, StatusProvider status, Supplier<List<HostRecord>> hosts)
-      throws IOException {
+  private void startHttp(Settings.Leases settings, StatusProvider status) throws IOException {
     if (settings.http().isPresent()) {
-      starter.start(() -> new HttpService(settings.http().get(), status, hosts));
+      starter.start(() -> new HttpService(settings.http().get(), status));
     }
   }
 }

@@ -56,7 +56,7 @@ record DebPackage(Path sources, Stage stage, Release release, Control control) {
           """
           Depends: openjdk-25-jre-headless | leasehold-runtime (>= %s)
           Recommends: iproute2
-          Suggests: libvirt-daemon-system\
+          Suggests: libvirt-daemon-system, cockpit, cockpit-machines\
           """
               .formatted(release.version());
       case RUNTIME -> "Depends: libc6 (>= 2.28), zlib1g";

@@ -26,6 +26,7 @@ record RpmPackage(Path sources, Stage stage, Release release, Control control) {
   private static final List<String> OWN =
       List.of(
           Product.HOME,
+          "/usr/share/cockpit/leasehold",
           "/usr/share/doc/leasehold",
           "/usr/share/doc/leasehold-runtime",
           "/usr/share/leasehold",
@@ -106,6 +107,8 @@ record RpmPackage(Path sources, Stage stage, Release release, Control control) {
         RpmDependencyFlags.LESS,
         RpmDependencyFlags.EQUAL);
     builder.addSuggests(JAVA, ""); // makes dnf prefer this Java to leasehold-runtime
+    builder.addSuggests("cockpit", "");
+    builder.addSuggests("cockpit-machines", "");
     builder.addRequirement("/bin/sh", "", RpmDependencyFlags.INTERPRETER);
     builder.addRequirement(
         "config(leasehold)", "" + builder.getVersion(), RpmDependencyFlags.EQUAL);

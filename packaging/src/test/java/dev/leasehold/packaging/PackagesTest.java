@@ -58,6 +58,8 @@ class PackagesTest {
           "/usr/lib/tmpfiles.d/leasehold-nfs.conf",
           "/usr/share/leasehold/leasehold.conf",
           "/usr/share/augeas/lenses/leasehold.aug",
+          "/usr/share/cockpit/leasehold/manifest.json",
+          "/usr/share/cockpit/leasehold/index.html",
           "/usr/share/leasehold/monitoring/leasehold-alerts.yml",
           "/usr/share/leasehold/monitoring/leasehold-dashboard.json",
           "/usr/share/man/man1/leasehold.1.gz",

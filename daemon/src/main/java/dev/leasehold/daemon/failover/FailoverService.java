@@ -27,6 +27,7 @@ import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.ha.control.ClusterSnapshot;
 import dev.leasehold.ha.control.GuestNotes;
 import dev.leasehold.ha.control.GuestScheduler;
+import dev.leasehold.ha.control.GuestState;
 import dev.leasehold.ha.control.Ports;
 import dev.leasehold.ha.host.ControlledStarts;
 import dev.leasehold.ha.host.DefinitionFiles;
@@ -36,6 +37,7 @@ import dev.leasehold.ha.host.HostOffers;
 import dev.leasehold.ha.host.LocalGuests;
 import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.placement.HostLoad;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.Verdicts;
@@ -59,12 +61,14 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 
 /**
  * Runs the controllers of guests ({@link GuestScheduler}). A host without HA has them too, to start
@@ -453,6 +457,19 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
         .flatMap(it -> it.scheduler().status().stream())
         .forEach(guest -> disks.put(guest.record().uuid(), guest.record().guest().disks()));
     return disks;
+  }
+
+  @Override
+  public List<HostLoad> hostLoads() {
+    Set<String> unfenced =
+        controllers.stream()
+            .flatMap(it -> it.scheduler().status().stream())
+            .filter(guest -> guest.decision().state() == GuestState.WAITING_FOR_FENCING)
+            .map(guest -> guest.record().run().machine())
+            .collect(Collectors.toSet());
+    return withRecords()
+        .map(cluster -> HostLoad.of(cluster.facts(), cluster.forecast().choices(), unfenced))
+        .orElse(List.of());
   }
 
   /** Sets the callback that fences unresponsive hosts. */

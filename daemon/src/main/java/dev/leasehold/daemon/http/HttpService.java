@@ -3,7 +3,6 @@ package dev.leasehold.daemon.http;
 
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpExchange;
-import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.daemon.service.Service;
 import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.daemon.status.StatusProvider;
@@ -13,10 +12,10 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Supplier;
-import java.util.stream.Stream;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
-/** Serves {@code /metrics}, {@code /status.json}, {@code /live} and the status page. */
+/** Serves {@code /metrics}, {@code /status.json} and the files of the status page. */
 public final class HttpService implements Service {
   /** Limits the size of a write, because the JDK's server makes several copies of its bytes. */
   private static final int MAX_WRITE_BYTES = 8 * 1024;
@@ -28,8 +27,14 @@ public final class HttpService implements Service {
       "This server is not known by that name. Use its address or localhost, or add the name to"
           + " metrics_names in /etc/leasehold/leasehold.conf.\n";
 
-  /** The placeholder in the page for its initial state. */
-  private static final String STATE = "/*STATE*/null/*STATE*/";
+  /** The page's files in the jar. The packages install the same files for Cockpit. */
+  private static final String PAGE = "/dev/leasehold/daemon/page";
+
+  private static final Pattern PAGE_FILE = Pattern.compile("/[a-z-]+[.](html|css|js|svg)");
+  private static final String SCRIPT = "text/javascript; charset=utf-8";
+  private static final String POLICY =
+      "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self';"
+          + " img-src 'self' data:; font-src 'self'; base-uri 'none'";
 
   private final ListenAddress address;
   private final DaemonView daemon;
@@ -38,22 +43,12 @@ public final class HttpService implements Service {
   private final Recent numbers;
   private Optional<HttpListener> listener = Optional.empty();
 
-  /**
-   * Creates the service, which serves nothing before {@link #start}.
-   *
-   * @param records the host records of the lease store; must not block
-   */
-  public HttpService(
-      ListenAddress address, StatusProvider status, Supplier<List<HostRecord>> records) {
+  /** Creates the service, which serves nothing before {@link #start}. */
+  public HttpService(ListenAddress address, StatusProvider status) {
     this.address = address;
     this.daemon = status.daemon();
     this.metrics = new Metrics(daemon);
-    this.state =
-        new Recent(
-            () ->
-                bytes(
-                    new StatusPage(daemon, status.current(), records.get(), status.guests())
-                        .text()));
+    this.state = new Recent(() -> bytes(status.pageForListener()));
     this.numbers = new Recent(metrics::text);
   }
 
@@ -92,13 +87,15 @@ public final class HttpService implements Service {
       exchange.getResponseHeaders().set("Allow", "GET, HEAD");
       send(exchange, 405, TEXT);
     } else {
-      switch (exchange.getRequestURI().getPath()) {
-        case "/" -> page(exchange);
+      String path = exchange.getRequestURI().getPath();
+      switch (path) {
+        case "/" -> sendFile(exchange, "/index.html");
         case "/metrics" ->
             send(exchange, 200, "text/plain; version=0.0.4; charset=utf-8", numbers.get());
         case "/status.json" -> send(exchange, 200, "application/json", state.get());
-        case "/live" -> live(exchange);
-        default -> send(exchange, 404, TEXT);
+        // The page is read-only when it finds that Cockpit's library is empty.
+        case "/base1/cockpit.js" -> send(exchange, 200, SCRIPT);
+        default -> sendFile(exchange, path);
       }
     }
   }
@@ -113,26 +110,22 @@ public final class HttpService implements Service {
             .allMatch(host -> address.matchesName(host, exchange.getLocalAddress().getAddress()));
   }
 
-  private void page(HttpExchange exchange) throws IOException {
-    exchange
-        .getResponseHeaders()
-        .set(
-            "Content-Security-Policy",
-            "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline';"
-                + " connect-src 'self'; img-src data:");
-    try (InputStream in = HttpService.class.getResourceAsStream("status.html")) {
-      if (in == null) {
-        throw new IOException("the status page is not in the jar");
+  private static void sendFile(HttpExchange exchange, String path) throws IOException {
+    Matcher name = PAGE_FILE.matcher(path);
+    try (InputStream file =
+        name.matches() ? HttpService.class.getResourceAsStream(PAGE + path) : null) {
+      if (file == null) {
+        send(exchange, 404, TEXT);
+        return;
       }
-      String page = new String(in.readAllBytes(), StandardCharsets.UTF_8);
-      int at = page.indexOf(STATE);
-      send(
-          exchange,
-          200,
-          "text/html; charset=utf-8",
-          bytes(page.substring(0, at)),
-          state.get(), // the initial state; /live updates it
-          bytes(page.substring(at + STATE.length())));
+      String type =
+          switch (name.group(1)) {
+            case "js" -> SCRIPT;
+            case "svg" -> "image/svg+xml";
+            default -> "text/" + name.group(1) + "; charset=utf-8";
+          };
+      exchange.getResponseHeaders().set("Content-Security-Policy", POLICY);
+      send(exchange, 200, type, file.readAllBytes());
     }
   }
 
@@ -140,37 +133,24 @@ public final class HttpService implements Service {
     return text.getBytes(StandardCharsets.UTF_8);
   }
 
-  /**
-   * Sends the state as one server-sent event, and has the client reconnect after a second. An
-   * endless answer would occupy one of the server's few threads.
-   */
-  private void live(HttpExchange exchange) throws IOException {
-    send(
-        exchange,
-        200,
-        "text/event-stream",
-        bytes("data: "),
-        state.get(),
-        bytes("\n\nretry: 1000\n\n"));
+  private static void send(HttpExchange exchange, int status, String type) throws IOException {
+    send(exchange, status, type, new byte[0]);
   }
 
-  /** Answers with a body, given in pieces to avoid a copy. A HEAD request gets no body. */
-  private static void send(HttpExchange exchange, int status, String type, byte[]... pieces)
+  /** Answers with a body, unless the request is HEAD. */
+  private static void send(HttpExchange exchange, int status, String type, byte[] body)
       throws IOException {
-    long length = Stream.of(pieces).mapToLong(piece -> piece.length).sum();
     Headers headers = exchange.getResponseHeaders();
     headers.set("Content-Type", type);
     headers.set("Cache-Control", "no-store");
     headers.set("X-Content-Type-Options", "nosniff");
-    if (length == 0 || exchange.getRequestMethod().equals("HEAD")) {
+    if (body.length == 0 || exchange.getRequestMethod().equals("HEAD")) {
       exchange.sendResponseHeaders(status, -1);
       return;
     }
-    exchange.sendResponseHeaders(status, length);
-    for (byte[] piece : pieces) {
-      for (int at = 0; at < piece.length; at += MAX_WRITE_BYTES) {
-        exchange.getResponseBody().write(piece, at, Math.min(MAX_WRITE_BYTES, piece.length - at));
-      }
+    exchange.sendResponseHeaders(status, body.length);
+    for (int at = 0; at < body.length; at += MAX_WRITE_BYTES) {
+      exchange.getResponseBody().write(body, at, Math.min(MAX_WRITE_BYTES, body.length - at));
     }
   }
 

@@ -33,7 +33,7 @@ import java.util.function.Supplier;
  * Serves the daemon's report at a Unix socket (docs/reference/report.md). A client connects,
  * receives the report as one line of JSON, and then sees the end of the stream. Scripts get the
  * {@link Report}, and send nothing. Commands get the {@link FullReport} at another socket, after
- * they have sent a request ({@link StatusSocket}).
+ * they have sent a request ({@link StatusSocket}). Cockpit gets the {@link PageReport} there.
  *
  * <p>Each client is served on a platform thread of its own and for a limited time. A client that
  * does not read therefore delays neither renewals nor other clients.
@@ -115,7 +115,7 @@ public final class ReportServer implements AutoCloseable {
       UnixSockets sockets,
       Tasks tasks,
       Consumer<String> warning) {
-    RequestHandler answerer = client -> answer(client, status, notifier).map(it -> () -> it);
+    RequestHandler answerer = client -> answer(client, status, notifier);
     return start(
         sanlockSocket,
         StatusSocket.beside(sanlockSocket),
@@ -126,7 +126,7 @@ public final class ReportServer implements AutoCloseable {
         warning);
   }
 
-  private static Optional<?> answer(
+  private static Optional<Supplier<?>> answer(
       StreamConnection client, StatusProvider status, Optional<Notifier> notifier)
       throws IOException {
     byte[] bytes = new byte[MAX_REQUEST_BYTES];
@@ -134,12 +134,16 @@ public final class ReportServer implements AutoCloseable {
     int length = Math.max(0, client.read(bytes, 0, bytes.length, WRITE_LIMIT));
     String line = new String(bytes, 0, length, StandardCharsets.UTF_8);
     if (line.equals(StatusSocket.TEST_NOTIFICATION)) {
-      return Optional.of(new StatusSocket.TestOutcome(test(notifier, client.peer().uid())));
+      Optional<String> failure = test(notifier, client.peer().uid());
+      return Optional.of(() -> new StatusSocket.TestOutcome(failure));
+    }
+    if (line.equals(StatusSocket.PAGE)) {
+      return Optional.of(status.pageForUser(client.peer().uid()));
     }
     Optional<StatusSocket.Question> question = StatusSocket.Question.parse(line);
     return question.isEmpty()
         ? Optional.empty()
-        : status.answer(question.get(), () -> keepWaiting(client));
+        : status.answer(question.get(), () -> keepWaiting(client)).map(it -> () -> it);
   }
 
   /** Sends a test notification for a user, and returns why that has failed. */

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.status;
 
+import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.GuestSource;
 import dev.leasehold.report.status.HostStatus;
@@ -10,7 +12,9 @@ import dev.leasehold.report.status.ReportMaker;
 import dev.leasehold.report.status.ScanMode;
 import dev.leasehold.report.status.StatusSocket;
 import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
  * Makes the daemon's reports for the status page and for commands, with one {@link ReportMaker}.
@@ -19,16 +23,20 @@ import java.util.Optional;
 public final class StatusProvider {
   private final DaemonView daemon;
   private final Optional<GuestSource> guests;
+  private final Supplier<List<HostRecord>> records;
   private final ReportMaker maker;
 
   /**
    * Creates the maker, which reads nothing until it is asked.
    *
    * @param guests the service that keeps the states of guests; empty if libvirt is not served
+   * @param records the host records of the lease store; must not block
    */
-  public StatusProvider(DaemonView daemon, Optional<GuestSource> guests) {
+  public StatusProvider(
+      DaemonView daemon, Optional<GuestSource> guests, Supplier<List<HostRecord>> records) {
     this.daemon = daemon;
     this.guests = guests;
+    this.records = records;
     this.maker =
         new ReportMaker(
             EngineKnowledge.storeOf(daemon),
@@ -42,9 +50,19 @@ public final class StatusProvider {
     return daemon;
   }
 
-  /** Returns the service that keeps the states of guests; empty if libvirt is not served. */
-  public Optional<GuestSource> guests() {
-    return guests;
+  /** Returns the page's JSON for a client of the HTTP listener. */
+  public String pageForListener() {
+    return Json.line(page(PageReport.Audience.LISTENER).get());
+  }
+
+  /** Reads what the page needs, and returns the maker of its report for a user of the socket. */
+  public Supplier<?> pageForUser(int uid) {
+    return page(PageReport.Audience.atSocket(uid));
+  }
+
+  private Supplier<PageReport.Page> page(PageReport.Audience audience) {
+    HostStatus status = current();
+    return () -> new PageReport(daemon, status, records.get(), guests).shownTo(audience);
   }
 
   /** Returns the present status for the page, and starts the reads for the page's next refresh. */

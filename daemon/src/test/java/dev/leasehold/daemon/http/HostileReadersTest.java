@@ -29,7 +29,7 @@ import org.junit.jupiter.api.parallel.Isolated;
 @Isolated("it counts the threads and descriptors of the whole JVM")
 class HostileReadersTest {
   private static final String SCRAPE = "GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n";
-  private static final String WATCH = "GET /live HTTP/1.1\r\nHost: localhost\r\n\r\n";
+  private static final String WATCH = "GET /status.json HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
   private final List<Socket> open = new ArrayList<>();
   @TempDir Path directory;

@@ -23,8 +23,6 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.testkit.JsonReader;
 import dev.leasehold.testkit.Needs;
-import java.io.BufferedReader;
-import java.io.InputStreamReader;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
@@ -291,18 +289,22 @@ class HttpServiceTest {
   }
 
   @Test
-  void liveDataHasTheClientComeBackAfterASecond() throws Exception {
-    HttpURLConnection connection = open("/live", "GET");
-    try (var in =
-        new BufferedReader(
-            new InputStreamReader(connection.getInputStream(), StandardCharsets.UTF_8))) {
-      String first = in.readLine();
-      assertThat(first)
-          .startsWith("data: {\"host\":\"kvm1.example\"")
-          .contains("\\u003cb>web1", "\"watchdog_protects\":false")
-          .contains("\"level\":\"info\"", "\"facts\":{\"host_id\":1,\"generation\":1}");
-      assertThat(in.readLine()).isEmpty();
-      assertThat(in.readLine()).isEqualTo("retry: 1000");
+  void theDataOfThePageHasLeasesAndEvents() throws Exception {
+    assertThat(get("/status.json"))
+        .contains("\\u003cb>web1", "\"watchdog_protects\":false")
+        .contains("\"level\":\"info\"", "\"facts\":{\"host_id\":1,\"generation\":1}");
+  }
+
+  @Test
+  void theFilesOfThePageAreServedAndNothingElseOfTheJar() throws Exception {
+    Path page = SOURCES.resolve("daemon/src/main/resources/dev/leasehold/daemon/page");
+    try (Stream<Path> files = Files.list(page)) {
+      for (Path file : files.filter(it -> !it.endsWith("manifest.json")).toList()) {
+        assertThat(get("/" + file.getFileName())).isEqualTo(Files.readString(file));
+      }
+    }
+    for (String path : List.of("/none.js", "/%2e%2e/page/index.html", "/%2e%2e/Daemon.class")) {
+      assertThat(open(path, "GET").getResponseCode()).as(path).isEqualTo(404);
     }
   }
 
@@ -336,7 +338,7 @@ class HttpServiceTest {
       assertThat(ask(socket, "GET /metrics HTTP/1.1"))
           .startsWith("HTTP/1.1 200 ")
           .contains("leasehold_lockspace_joined");
-      assertThat(ask(socket, "GET / HTTP/1.0")).contains("<!doctype html", "kvm1.example");
+      assertThat(ask(socket, "GET / HTTP/1.0")).containsIgnoringCase("<!doctype html");
       assertThat(ask(socket, "GET /nowhere HTTP/1.1")).startsWith("HTTP/1.1 404 ");
       assertThat(ask(socket, "POST / HTTP/1.1")).startsWith("HTTP/1.1 405 ");
       assertThat(ask(socket, "HEAD / HTTP/1.1")).startsWith("HTTP/1.1 200 ").endsWith("\r\n\r\n");

@@ -25,7 +25,6 @@ import dev.leasehold.report.Report.Guest.Ha;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.FullReport;
-import dev.leasehold.report.status.GuestSource;
 import dev.leasehold.report.status.LeaseQuery;
 import dev.leasehold.report.status.StatusSocket.Question;
 import dev.leasehold.report.status.StoreReport;
@@ -298,7 +297,8 @@ class StatusProviderTest {
   @Test
   void storageThatHangsLeavesWhatIsKnownWithItsAge() throws Exception {
     TestHost here = join(1);
-    StatusProvider daemon = here.statusProvider();
+    StatusProvider daemon =
+        here.statusProvider(Optional.of(here.readsRecordOf("web", "/srv/web")), List.of());
     var _ = here.guest("db", "/srv/db");
 
     here.freeze(true);
@@ -315,10 +315,23 @@ class StatusProviderTest {
     assertThat(answer.problems()).anyMatch(Problem::needsAttention);
 
     // A page that is opened only now has read no lease of another host.
-    Optional<GuestSource> records = Optional.of(here.readsRecordOf("web", "/srv/web"));
-    assertThat(new StatusPage(daemon.daemon(), daemon.current(), List.of(), records).text())
+    assertThat(daemon.pageForListener())
         .containsPattern("does not answer; last read at [^\"]*, 1[0-9]{3} s ago")
         .containsPattern("\"recorded_disks\": ?\\[\"/srv/web\"\\]");
+  }
+
+  @Test
+  void onlyRootGetsTheHostsForActionsAndTheSocketsGroupGetsNoEvents() throws Exception {
+    TestHost here = join(1);
+    StatusProvider daemon =
+        here.statusProvider(Optional.of(here.readsRecordOf("web", "/srv/web")), List.of());
+    Waiting.until("an event", TIMEOUT, () -> daemon.pageForListener().contains("lockspace_joined"));
+
+    assertThat(daemon.pageForListener()).contains("\"cluster\":null");
+    assertThat(Json.line(daemon.pageForUser(107).get()))
+        .contains("\"name\":\"web\"", "\"cluster\":null", "\"events\":[]");
+    assertThat(Json.line(daemon.pageForUser(0).get()))
+        .contains("\"awaits_fencing\":true,\"memory_mib\":9,\"used_mib\":1", "lockspace_joined");
   }
 
   @Test

@@ -38,6 +38,7 @@ import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.ha.placement.HostLoad;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.LinuxPorts;
@@ -143,6 +144,10 @@ final class TestHost implements AutoCloseable {
         Map.of(
             "recordedDisks",
             Map.of(uuid, List.of(disk)),
+            "hostLoads",
+            List.of(
+                new HostLoad(
+                    "kvm2", false, false, true, Optional.of(9L), Optional.of(1L), Optional.empty())),
             "guestsReadAt",
             Optional.of(context.clock().bootNanos() - Duration.ofSeconds(1000).toNanos())));
   }
@@ -204,13 +209,17 @@ final class TestHost implements AutoCloseable {
 
   /** Its HTTP service, not yet started. */
   HttpService service(ListenAddress address, List<HostRecord> records) {
-    return new HttpService(address, statusProvider(), () -> records);
+    return new HttpService(address, statusProvider(Optional.empty(), records));
   }
 
   /** Returns a new maker of its status, on a host without HA. */
   StatusProvider statusProvider() {
+    return statusProvider(Optional.empty(), List.of());
+  }
+
+  StatusProvider statusProvider(Optional<GuestSource> guests, List<HostRecord> records) {
     return new StatusProvider(
-        new DaemonView(context, leases.resolve(SPACE), "1.2.3"), Optional.empty());
+        new DaemonView(context, leases.resolve(SPACE), "1.2.3"), guests, () -> records);
   }
 
   /** The record that this host would publish, or would have published some generations ago. */

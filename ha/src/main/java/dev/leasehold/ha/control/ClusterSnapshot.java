@@ -10,6 +10,7 @@ import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.FirmwareVersion;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.lease.Member;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -47,6 +48,11 @@ public record ClusterSnapshot(
     private synchronized FailoverForecast forecast() {
       made = made.or(() -> Optional.of(new FailoverForecast(facts)));
       return made.orElseThrow();
+    }
+
+    /** Returns the choice for each running HA guest. */
+    public Collection<Placement.Choice> choices() {
+      return forecast().choices();
     }
 
     /** Whether another host is known to be able to start this running guest. */

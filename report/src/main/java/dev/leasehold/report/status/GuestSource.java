@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
+import dev.leasehold.ha.placement.HostLoad;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -23,4 +24,7 @@ public interface GuestSource {
 
   /** Returns the disks that each guest writes to, by the UUID in its record. */
   Map<UUID, List<String>> recordedDisks();
+
+  /** Returns the hosts that take part in failover. */
+  List<HostLoad> hostLoads();
 }

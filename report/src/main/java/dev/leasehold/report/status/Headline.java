@@ -155,6 +155,11 @@ public record Headline(Level level, String line, boolean quotesProblem, boolean 
         : new AsJson(level, line, Optional.empty(), also);
   }
 
+  /** Returns the line of one problem, with its remedy apart. */
+  public static AsJson jsonOf(Line line) {
+    return split(line.labelled(), line.problem(), List.of());
+  }
+
   /** Separates the problem's remedy from a text that ends with it. */
   private static AsJson split(String text, Problem problem, List<AsJson> also) {
     Optional<String> remedy =

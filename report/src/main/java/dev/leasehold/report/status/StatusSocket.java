@@ -32,6 +32,9 @@ public final class StatusSocket {
   /** The line with which root asks for a test notification, instead of a {@link Question}. */
   public static final String TEST_NOTIFICATION = "test-notify\n";
 
+  /** The line with which the page in Cockpit asks for what it shows. */
+  public static final String PAGE = "page\n";
+
   /** This exceeds the time for two runs of {@code notify_command}. */
   private static final Duration TEST_LIMIT = Duration.ofMinutes(3);
 

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 /**
  * Drains, reboots and the retirement of a host, with two libvirt hosts and the real script of
  * libvirt-guests (docs/guide/maintenance.md). The hosts have no systemd, so a script stands in for
- * {@code systemctl}. The status page during a drain and a reboot is left in {@code target/pages}.
+ * {@code systemctl}. The status during a drain and a reboot is left in {@code target/pages}.
  * Run by name only.
  */
 @NeedsRoot

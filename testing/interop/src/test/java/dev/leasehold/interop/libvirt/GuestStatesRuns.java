@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * The wanted and the real states of guests on two libvirt hosts: crashes, a migration, an older
- * definition, a power cut, and a host that goes offline. The status page at each of those moments
+ * definition, a power cut, and a host that goes offline. The status at each of those moments
  * is left in {@code target/pages}, for a person to look at.
  */
 @NeedsRoot

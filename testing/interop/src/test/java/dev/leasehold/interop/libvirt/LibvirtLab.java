@@ -419,19 +419,20 @@ final class LibvirtLab implements AutoCloseable {
   }
 
   /**
-   * Saves the status page of a host and its {@code leasehold status} in {@code target/pages}, for a
-   * person to look at.
+   * Saves the data of a host's status page and its {@code leasehold status} in {@code
+   * target/pages}, for a person to look at.
    */
   void keepPage(String host, String name) {
     String fetch =
-        "import urllib.request as u; print(u.urlopen('http://127.0.0.1:9654/').read().decode())";
+        "import urllib.request as u;"
+            + " print(u.urlopen('http://127.0.0.1:9654/status.json').read().decode())";
     // The first answer loads many classes, and may take longer than the server keeps a connection.
     await(host, "the status page", () -> on(host, "python3", "-c", fetch).code() == 0);
     String page = on(host, "python3", "-c", fetch).succeeded().output();
     String status = leasehold(host, "status", "--no-wait").output();
     try {
       Path pages = Files.createDirectories(Path.of("target", "pages"));
-      Files.writeString(pages.resolve(name + ".html"), page, StandardCharsets.ISO_8859_1);
+      Files.writeString(pages.resolve(name + ".json"), page, StandardCharsets.ISO_8859_1);
       Files.writeString(pages.resolve(name + ".txt"), status, StandardCharsets.ISO_8859_1);
     } catch (IOException e) {
       throw new java.io.UncheckedIOException(e);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.http;
+package dev.leasehold.daemon.status;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import dev.leasehold.cluster.HostFacts;
@@ -12,23 +12,24 @@ import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.daemon.files.DaemonEvent;
-import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceState;
+import dev.leasehold.ha.placement.HostLoad;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.linux.Account;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.GuestText;
+import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.StoreText;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
-import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.GuestSource;
 import dev.leasehold.report.status.Headline;
@@ -49,10 +50,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What the status page shows at one moment. The JSON is described in docs/reference/metrics.md. It
- * has all hosts of the cluster, as their delta leases and their host records show them.
+ * What the status page shows at one moment, in Cockpit or at the HTTP listener. It has all hosts of
+ * the cluster, as their delta leases and their host records show them.
  */
-final class StatusPage {
+final class PageReport {
   /** The most holders on other hosts that are shown. A shared lease can have 2,000 holders. */
   private static final int MAX_HOLDERS = 4000;
 
@@ -68,6 +69,22 @@ final class StatusPage {
 
   private int hostsLeftOut;
 
+  /** Who asks for the report (docs/reference/security.md). */
+  enum Audience {
+    /** A client of the HTTP listener, who gets the events of this host. */
+    LISTENER,
+
+    /** Another user than root at the daemon's socket, such as QEMU's, who gets no events. */
+    SOCKET_GROUP,
+
+    /** Root at the daemon's socket, who also gets what the page needs for links and actions. */
+    ROOT;
+
+    static Audience atSocket(int uid) {
+      return uid == Account.ROOT.uid() ? ROOT : SOCKET_GROUP;
+    }
+  }
+
   record Page(
       String host,
       String version,
@@ -75,6 +92,8 @@ final class StatusPage {
       String clock,
       Headline.AsJson verdict,
       List<Problem> problems,
+      List<ProblemRow> problemLines,
+      Optional<SealedHosts> cluster,
       String watchdog,
       boolean watchdogProtects,
       List<LockspaceRow> lockspaces,
@@ -88,6 +107,18 @@ final class StatusPage {
       int leaseFilesLeftOut,
       List<StoppedRow> stopped,
       List<EventRow> events) {}
+
+  /**
+   * @param mute the operands of {@code leasehold mute}; empty if the problem cannot be muted
+   */
+  record ProblemRow(
+      Headline.Level level,
+      String words,
+      Optional<String> remedy,
+      boolean muted,
+      Optional<List<String>> mute) {}
+
+  record SealedHosts(List<HostLoad> hosts) {}
 
   record LockspaceRow(
       String name,
@@ -150,7 +181,7 @@ final class StatusPage {
   /**
    * @param records the host records of the lease store
    */
-  StatusPage(
+  PageReport(
       DaemonView daemon,
       HostStatus status,
       List<HostRecord> records,
@@ -179,36 +210,54 @@ final class StatusPage {
     return daemon.hosts(view);
   }
 
-  String text() {
+  Page shownTo(Audience audience) {
     List<OtherLease> others = leasesOfOthers();
     List<String> notCurrent = notCurrent();
     List<Problem> problems = status.problems();
     // Leases are read only on demand, so only the guests' records name the disks in an outage.
     Map<UUID, List<String>> disks =
         guests.filter(_ -> !notCurrent.isEmpty()).map(GuestSource::recordedDisks).orElse(Map.of());
-    return Json.line(
-        new Page(
-            daemon.manager().config().shownHostName(),
-            daemon.version(),
-            now,
-            ClockTime.of(now, now),
-            status.headline(problems).json(problems),
-            problems,
-            watchdog.description(),
-            watchdog.isEffective(),
-            state.lockspaces().stream().map(this::lockspace).toList(),
-            hostsLeftOut,
-            report.offline().stream().map(this::offlineHost).toList(),
-            drainedHosts(),
-            notCurrent,
-            report.guests().stream().map(guest -> guest(guest, disks)).toList(),
-            leases(),
-            others.stream().limit(MAX_HOLDERS).toList(),
-            status.leftOut() + Math.max(0, others.size() - MAX_HOLDERS),
-            stopped(),
-            daemon.context().events().last().stream()
-                .map(event -> new EventRow(event.json(), ClockTime.of(event.at(), now)))
-                .toList()));
+    List<DaemonEvent> events =
+        audience == Audience.SOCKET_GROUP ? List.of() : daemon.context().events().last();
+    return new Page(
+        daemon.manager().config().shownHostName(),
+        daemon.version(),
+        now,
+        ClockTime.of(now, now),
+        status.headline(problems).json(problems),
+        problems,
+        Headline.ordered(problems).stream().map(PageReport::problemRow).toList(),
+        guests
+            .filter(_ -> audience == Audience.ROOT)
+            .map(GuestSource::hostLoads)
+            .filter(loads -> !loads.isEmpty())
+            .map(SealedHosts::new),
+        watchdog.description(),
+        watchdog.isEffective(),
+        state.lockspaces().stream().map(this::lockspace).toList(),
+        hostsLeftOut,
+        report.offline().stream().map(this::offlineHost).toList(),
+        drainedHosts(),
+        notCurrent,
+        report.guests().stream().map(guest -> guest(guest, disks)).toList(),
+        leases(),
+        others.stream().limit(MAX_HOLDERS).toList(),
+        status.leftOut() + Math.max(0, others.size() - MAX_HOLDERS),
+        stopped(),
+        events.stream().map(it -> new EventRow(it.json(), ClockTime.of(it.at(), now))).toList());
+  }
+
+  static ProblemRow problemRow(ProblemText.Line line) {
+    Problem problem = line.problem();
+    Headline.AsJson text = Headline.jsonOf(line);
+    boolean hasMute =
+        problem.kind().canBeMuted() && (problem.needsAttention() || problem.isMuted());
+    return new ProblemRow(
+        text.level(),
+        text.words(),
+        text.remedy(),
+        problem.isMuted(),
+        Optional.of(List.of(problem.kind().text(), problem.subject())).filter(_ -> hasMute));
   }
 
   private OfflineRow offlineHost(Report.OfflineHost host) {
