@@ -7,6 +7,7 @@
 #   debian.sh up HOST             succeeds if the host is running
 #   debian.sh halt HOST           types "systemctl reboot" there, and waits until the host is down; "boot" starts it again
 #   debian.sh connect HOST HOST   plugs a network cable into two hosts, which become 10.9.0.1 and 10.9.0.2
+#   debian.sh forward HOST PORT ADDRESS:PORT   offers a TCP port of a host at an address of this machine, until it is killed
 #   debian.sh cut HOST            cuts the power of a host
 #   debian.sh end HOST            ends a host and forgets its changes
 # Hosts see the directory $LAB/share as /mnt/share, all of them, and have no network unless they are connected. Trees are kept in $TREES.
@@ -21,6 +22,8 @@ later='sanlock libvirt-sanlock' # a host can install them without a network
 tools='virtnbdbackup guestfish virt-install linux-image-cloud-amd64'
 # The suite "trixie-mail" is Debian 13 with its default mailer, which a host can replace by Postfix.
 mail='exim4-daemon-light bsd-mailx'
+# The suite "trixie-cockpit" is Debian 13 with Cockpit, which gets administrative access through sudo.
+cockpit='cockpit sudo'
 # The suite "trixie-storage" is Debian 13 with the servers and clients of storage.sh, which starts the services that it needs.
 storage='ceph-mon ceph-osd ceph-mds ceph-mgr ceph-fuse ceph-common qemu-block-extra libvirt-daemon-driver-storage-rbd
   libvirt-daemon-driver-storage-iscsi libvirt-daemon-driver-storage-logical glusterfs-server glusterfs-client tgt open-iscsi
@@ -31,7 +34,7 @@ stock='linux-image-amd64 initramfs-tools lz4 udev kmod e2fsprogs apparmor ifupdo
   nfs-common nfs-kernel-server swtpm swtpm-tools ovmf ipxe-qemu virt-install qemu-system-modules-spice netcat-openbsd attr lvm2 strace'
 stock_services='nfs-server nfs-blkmap fsidd apt-daily.timer apt-daily-upgrade.timer e2scrub_reap e2scrub_all.timer fstrim.timer'
 
-usage() { sed -nE '3,14s/^# ?//p' "$0"; exit 64; }
+usage() { sed -nE '3,15s/^# ?//p' "$0"; exit 64; }
 group() { stat -c "lab-%i" "$LAB/$1"; } # its control group; other labs may have a host of the same name
 first() { # its process 1. pgrep would read all processes of this machine, for each command that a test types.
   local parent child=
@@ -49,6 +52,7 @@ tree() {
   case $suite in
   trixie-tools) extended_tree "$tree" "$tools" ''; return ;;
   trixie-mail) extended_tree "$tree" "$mail" '' postfix; return ;;
+  trixie-cockpit) extended_tree "$tree" "$cockpit" ''; return ;;
   trixie-storage) extended_tree "$tree" "$storage" "$storage_services"; return ;;
   trixie-stock) extended_tree "$tree" "$stock" "$stock_services" 'sanlock lvm2-lockd'; return ;;
   esac
@@ -154,6 +158,9 @@ connect)
   ip link add lan netns "$(first "$1")" type veth peer name lan netns "$(first "$2")"
   "$0" in "$1" sh -c 'ip addr add 10.9.0.1/24 dev lan && ip link set lan up'
   "$0" in "$2" sh -c 'ip addr add 10.9.0.2/24 dev lan && ip link set lan up' ;;
+forward) # The socket stays in this machine's network when the host's proxy inherits it.
+  exec systemd-socket-activate --listen "$3" --setenv "LAB=$LAB" "$0" in "$1" \
+    sh -c 'LISTEN_PID=$$ LISTEN_FDS=1 exec /usr/lib/systemd/systemd-socket-proxyd "127.0.0.1:$0"' "$2" ;;
 up) is_up "$1" ;;
 cut) cut "$1" ;;
 end) cut "$1"; rm -rf --one-file-system "${LAB:?}/$1" ;;

@@ -179,6 +179,14 @@ final class DebianHost implements AutoCloseable {
     assertThat(connected.code()).as(connected.out()).isZero();
   }
 
+  /** Offers a TCP port of this host at an address of this machine, by a process that it returns. */
+  Process forward(int port, String address) throws IOException {
+    return new ProcessBuilder(line(test, "forward", name, Integer.toString(port), address))
+        .redirectErrorStream(true)
+        .redirectOutput(test.resolve("forward.log").toFile())
+        .start();
+  }
+
   /** The trees have no ssh, so a script gives the answer of another host that is set up. */
   void standInForSshTo(DebianHost other) throws Exception {
     ok(

@@ -109,6 +109,23 @@ class FailoverForecastTest {
   }
 
   @Test
+  void theLoadOfAHostNamesTheLossThatWouldAddMostToIt() {
+    runs("a", 1, 300);
+    runs("b", 1, 300);
+    runs("c", 2, 500);
+    offer(0, 0, 1000);
+    offers.set(2, offers.get(2).withRoom(new MemoryCapacity(Optional.of(1200L), 1000, List.of())));
+
+    List<HostLoad> hosts =
+        HostLoad.of(facts(), new FailoverForecast(facts()).choices(), Set.of("m2"));
+
+    assertThat(hosts).extracting(HostLoad::awaitsFencing).containsExactly(false, true, false);
+    assertThat(hosts.getFirst().worstLoss()).isEmpty();
+    assertThat(hosts.getLast().usedMib()).contains(200L);
+    assertThat(hosts.getLast().worstLoss()).contains(new HostLoad.WorstLoss("kvm1", 800));
+  }
+
+  @Test
   void guestsGoInTheirOrderToTheHostWithTheMostRoom() {
     List.of("a", "b", "c", "zdns").forEach(name -> runs(name, 1, 600));
     offer(9999, 1300, 1000);
