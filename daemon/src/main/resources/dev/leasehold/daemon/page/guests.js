@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+// Shows the table of guests, with its filters.
+
+import { migrate, sendAllHome, sendHome, switchHa } from "./actions.js";
+import { byId, draw, el } from "./dom.js";
+import { needsAttention } from "./rows.js";
+import { cockpit, isAdmin } from "./session.js";
+import { Pager, button, name, note, tag } from "./widgets.js";
+
+const DNS_NAME = /^[a-z0-9][a-z0-9.-]*$/i;
+const MOVABLE = ["running", "paused", "stopped"];
+const GROUPS = {
+  "All states": () => true,
+  "Needs attention": needsAttention,
+  "Away from home": row => row.isAway,
+  "Without HA": row => !row.sealed || row.sealed.ha === "off",
+  "Stopped": row => row.state === "stopped",
+};
+
+const pager = new Pager(25, "guests");
+const textFilter = byId("guest-filter");
+const hostFilter = byId("guest-host");
+const groupFilter = byId("guest-group");
+[textFilter, hostFilter, groupFilter].forEach(filter => filter.addEventListener("input", () => pager.turnTo(0)));
+
+export function showGuestsOf(host) {
+  textFilter.value = "";
+  groupFilter.selectedIndex = 0;
+  hostFilter.value = host;
+  pager.turnTo(0);
+  hostFilter.focus();
+  hostFilter.scrollIntoView({ block: "center" });
+}
+
+/** Returns the guest's name, which leads to cockpit-machines on its host if both names are sealed. */
+function linkedName(row, report) {
+  const guest = row.sealed;
+  if (!cockpit || !guest) return name(row.name);
+  const path = `/machines#/vm?name=${encodeURIComponent(guest.name)}&connection=system`;
+  if (guest.host === report.host) {
+    const onclick = event => {
+      event.preventDefault();
+      cockpit.jump(path);
+    };
+    return el("a", { href: path, onclick }, name(guest.name));
+  }
+  return DNS_NAME.test(guest.host)
+    ? el("a", { href: `https://${guest.host}:9090${path}`, target: "_blank", rel: "noreferrer" }, name(guest.name))
+    : name(guest.name);
+}
+
+const haSetting = guest => [
+  isAdmin() && button("ha", "", () => switchHa(guest),
+    { role: "switch", "aria-checked": String(guest.ha !== "off"), "aria-label": `HA of ${guest.name}` }),
+  guest.ha === "blocked" ? tag("warn", guest.ha_words) : guest.ha_words,
+];
+
+/** @param open the sealed records of the hosts that take guests */
+function actions({ sealed: guest, state, isAway }, open) {
+  if (!guest || !MOVABLE.includes(state)) return undefined;
+  const targets = open.filter(host => host.name !== guest.host);
+  return el("div", { class: "actions" },
+    isAway && targets.some(host => host.name === guest.home)
+      && button("home", "Send home", () => sendHome(guest), { "aria-label": `Send home ${guest.name}` }),
+    targets.length
+      && button("migrate", "Migrate", () => migrate(guest, targets), { "aria-label": `Migrate ${guest.name}` }));
+}
+
+function table(rows, report, open) {
+  const hasHa = report.guests.some(guest => guest.uuid);
+  const titles = ["Guest", "State", "Host", hasHa && "HA", "Disks"].filter(Boolean);
+  const body = row => el("tbody", { "data-key": row.sealed?.uuid ?? row.name },
+    el("tr", { "data-guest": row.name },
+      el("th", { scope: "row" }, linkedName(row, report)),
+      el("td", {}, tag(row.tone, row.words)),
+      el("td", { "data-label": "on" }, name(row.host),
+        row.isAway && el("p", { class: "soft small home" }, "home: ", name(row.sealed?.home))),
+      hasHa && el("td", { class: "ha", "data-label": "HA" }, row.sealed && haSetting(row.sealed)),
+      el("td", { class: "disks" }, row.isUnprotected && tag("bad", "NOT PROTECTED"), row.disks.map(note)),
+      isAdmin() && el("td", {}, actions(row, open))),
+    row.cause && el("tr", { class: "cause" }, el("td", { colspan: titles.length + isAdmin() }, note(row.cause))));
+  return el("table", {},
+    el("thead", {}, el("tr", {},
+      titles.map(title => el("th", { scope: "col" }, title)),
+      isAdmin() && el("th", { scope: "col", "aria-label": "Actions" }))),
+    rows.map(body));
+}
+
+function drawFilters(guests) {
+  const option = (value, label) => el("option", { value, "data-key": value }, label);
+  // The chosen host stays in the list when its last guest has left.
+  const hosts = [...new Set([...guests.map(row => row.host), hostFilter.value])].filter(Boolean).sort();
+  draw(hostFilter, option("", "All hosts"), hosts.map(host => option(host, host)));
+  draw(groupFilter, Object.entries(GROUPS)
+    .map(([title, test]) => option(title, `${title} (${guests.filter(test).length})`)));
+}
+
+function filtered(guests) {
+  const text = textFilter.value.trim().toLowerCase();
+  return guests.filter(GROUPS[groupFilter.value])
+    .filter(row => !hostFilter.value || row.host === hostFilter.value)
+    .filter(row => [row.name, ...row.disks].some(it => it.toLowerCase().includes(text)));
+}
+
+function whyEmpty(report, guests) {
+  if (guests.length) return "No guest matches the filters.";
+  return report.lockspaces.every(space => space.health === "joining")
+    ? "No guest is known before this host has joined."
+    : "No guest has leases. A guest appears here when it is started.";
+}
+
+export function drawGuests({ report, guests }) {
+  drawFilters(guests);
+  const open = report.cluster?.hosts.filter(host => host.alive && !host.drained) ?? [];
+  const canGoHome = row => row.isAway && open.some(host => host.name === row.sealed?.home);
+  draw(byId("guest-actions"), isAdmin() && guests.some(canGoHome) && button("home", "Send all home", sendAllHome));
+  const [shown, pages] = pager.split(filtered(guests));
+  draw(byId("guests"),
+    shown.length ? table(shown, report, open) : el("p", { class: "empty" }, whyEmpty(report, guests)),
+    pages,
+    report.lease_files_left_out && note(`${report.lease_files_left_out} more lease files are not shown.`));
+}

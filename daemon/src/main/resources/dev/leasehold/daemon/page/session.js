@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+// The page's way to its host: through Cockpit, or else by HTTP to the daemon's read-only listener.
+
+import { redraw } from "./dom.js";
+
+/** Cockpit's API, which is undefined if the daemon's listener has served the page. */
+export const cockpit = window.cockpit;
+
+const SOCKET = "/run/sanlock/status.sock";
+const TIMEOUT_MS = 30_000;
+const NO_ANSWER = 'The daemon does not answer. Run "leasehold status" on its host to learn why.';
+
+const superuser = cockpit?.dbus(null, { bus: "internal" }).proxy("cockpit.Superuser", "/superuser");
+superuser?.addEventListener("changed", redraw);
+
+/** Whether to offer actions. It is Cockpit that refuses them without administrative access. */
+export const isAdmin = () => ![undefined, "init", "none"].includes(superuser?.Current);
+
+export const hasLimitedAccess = () => superuser?.Current === "none";
+
+export const isHidden = () => (cockpit ?? document).hidden;
+
+/** Runs a program as root, without a shell. Its errors are part of its output unless err is given. */
+export const spawn = (argv, err = "out") =>
+  cockpit.spawn(argv, { superuser: "require", err, environ: ["LC_ALL=C.UTF-8"] });
+
+/** Resolves to the output of a process of spawn(), or rejects with that output as the message. */
+export const outputOf = process => new Promise((resolve, reject) =>
+  process.then(resolve, (error, output) => reject(new Error(output?.trim() || error.message))));
+
+/** Resolves to the daemon's report, or rejects with a message for the user. */
+export async function readReport() {
+  try {
+    return JSON.parse(await (cockpit ? askSocket() : askListener()));
+  } catch (error) {
+    throw new Error(error.message === "access-denied"
+      ? 'Only administrators and the group "sanlock" may see the cluster.'
+      : NO_ANSWER);
+  }
+}
+
+async function askListener() {
+  const response = await fetch("status.json", { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  return response.text();
+}
+
+function askSocket() {
+  return new Promise((resolve, reject) => {
+    // The channel is binary, because a message may end in the middle of a character.
+    const channel = cockpit.channel({ payload: "stream", unix: SOCKET, superuser: "try", binary: true });
+    const timer = setTimeout(() => channel.close("timeout"), TIMEOUT_MS);
+    const parts = [];
+    channel.addEventListener("message", (_, part) => parts.push(part));
+    channel.addEventListener("control", (_, { command }) => command === "done" && channel.close());
+    channel.addEventListener("close", (_, { problem }) => {
+      clearTimeout(timer);
+      if (problem) reject(new Error(problem));
+      else resolve(new Blob(parts).text());
+    });
+    channel.send(new TextEncoder().encode("page\n"));
+  });
+}
