@@ -35,6 +35,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A host in a directory, and a libvirt that answers as docs/spec/libvirt-capabilities.md says. */
 class StartCheckTest implements Capabilities {
+  private static final String BRIDGED =
+      "<devices><interface type='bridge'><source bridge='br7'/></interface>%s</devices>";
   private static final GuestRecord WEB = SampleRecords.of("web");
   private static final String SECRET = "5f1e1d00-0000-4000-8000-0000000000aa";
   private static final String CAPABILITIES =
@@ -187,6 +189,45 @@ class StartCheckTest implements Capabilities {
                 "<interface type='bridge'><source bridge='br10'/><filterref"
                     + " filter='f'/></interface>"))
         .isEqualTo("network filter f is not defined");
+  }
+
+  @Test
+  void whatLibvirtRefusesByItselfIsOnlyADoubt() throws IOException {
+    for (String parts :
+        List.of(
+            BRIDGED.formatted(""),
+            "<os><type machine='new'/></os>",
+            "<os><kernel>" + root + "/vmlinuz</kernel></os>",
+            "<cpu><model>Skylake</model></cpu>",
+            "<devices><sound model='newfangled'/></devices>")) {
+      assertThat(finding(parts, Optional.empty()).isDoubt()).as(parts).isTrue();
+      assertThat(check(parts).obstacle(new HostInventory(root), false)).as(parts).isEmpty();
+    }
+  }
+
+  @Test
+  void aDoubtHidesNoVeto() throws IOException {
+    String bridged = BRIDGED.formatted("");
+    String pooled = BRIDGED.formatted("<disk type='volume'><source pool='p' volume='v'/></disk>");
+    String uefi =
+        "<os><loader>%s/OVMF.fd</loader></os>".formatted(root)
+            + BRIDGED.formatted("<emulator>" + root + "/qemu</emulator>");
+    for (String parts : List.of(pooled, uefi)) {
+      FailoverObstacle found = finding(parts, Optional.empty());
+      assertThat(found.isDoubt()).as(parts).isFalse();
+      assertThat(check(parts).obstacle(new HostInventory(root), false)).contains(found);
+    }
+    write("etc/libvirt/storage/p.xml", "<pool/>");
+    assertThat(finding(pooled, Optional.empty())).isEqualTo(FailoverObstacle.inactivePool("p"));
+    FailoverObstacle thin = FailoverObstacle.of("its volume is thin");
+    assertThat(finding(bridged, Optional.of(thin))).isEqualTo(thin);
+    answers = false;
+    assertThat(finding(bridged, Optional.empty())).isEqualTo(FailoverObstacle.LIBVIRT_UNRESPONSIVE);
+  }
+
+  private FailoverObstacle finding(String parts, Optional<FailoverObstacle> ofVolumes)
+      throws IOException {
+    return check(parts).forecast(new HostInventory(root), libvirt, ofVolumes).orElseThrow();
   }
 
   private Optional<String> deadLink(String type, String source) throws IOException {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.ha.maintenance.Drain.HostedGuest;
 import dev.leasehold.ha.maintenance.Mobility.Limit;
 import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.MemoryCapacity;
@@ -45,6 +46,9 @@ class DrainTest implements Drain.DrainPort {
 
   /** The hosts that lack the CD of a guest, as GUEST>HOST. */
   private final Set<String> lackingCd = new HashSet<>();
+
+  /** The numbers of the hosts that have a doubt about each guest. */
+  private final Set<Integer> doubting = new HashSet<>();
 
   /** The numbers of the hosts whose bridge has no carrier. */
   private final Set<Integer> unplugged = new HashSet<>();
@@ -255,6 +259,36 @@ class DrainTest implements Drain.DrainPort {
   }
 
   @Test
+  void aHostWithADoubtIsTriedLastAndTheDryRunStatesTheDoubt() throws IOException {
+    runs("a", 60);
+    runs("b", 60);
+    doubting.add(2);
+    assertThat(drain(false).dryRun()).isEmpty();
+    assertThat(told)
+        .containsExactly(
+            "a would migrate to kvm3",
+            "b would migrate to kvm2, but libvirt there may refuse it: br7 is missing");
+    assertThat(drain(false).run()).isEmpty();
+    assertThat(done).containsExactly("a>kvm3", "b>kvm2");
+  }
+
+  @Test
+  void noGuestIsShutDownForAHostWithADoubt() throws IOException {
+    runs("cd", 1);
+    has("cd", Limit.REQUIRED_MEDIUM);
+    lackingCd.addAll(List.of("cd>kvm2", "cd>kvm3"));
+    runs("refused", 1);
+    refused.addAll(List.of("refused>kvm2", "refused>kvm3"));
+    runs("shmem", 1);
+    has("shmem", Limit.PEER_MEMORY);
+    doubting.addAll(List.of(2, 3));
+    assertThat(drain(true).run()).containsExactly("cd", "refused", "shmem");
+    assertThat(told)
+        .hasSize(3)
+        .allMatch(it -> it.endsWith("it cannot be moved cold: on kvm2, kvm3: br7 is missing"));
+  }
+
+  @Test
   void aGuestThatHasNoCarrierHereEitherIsMoved() throws IOException {
     runs("a", 1);
     unplugged.addAll(List.of(1, 2, 3));
@@ -404,11 +438,12 @@ class DrainTest implements Drain.DrainPort {
   }
 
   private Offer offer(int host, long room, List<GuestRecord> checked) {
+    FailoverObstacle doubt = FailoverObstacle.of(SampleOffers.NO_BRIDGE).asDoubt();
     List<StartVerdict> verdicts =
         checked.stream()
             .map(
                 it ->
-                    StartVerdict.on(it, Optional.empty())
+                    StartVerdict.on(it, Optional.of(doubt).filter(_ -> doubting.contains(host)))
                         .withDeadLink(Optional.of("br0").filter(_ -> unplugged.contains(host)))
                         .ejecting(lackingCd.contains(it.guest().name() + ">kvm" + host)))
             .toList();

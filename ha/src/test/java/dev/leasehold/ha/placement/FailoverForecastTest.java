@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.placement;
 
+import static dev.leasehold.ha.record.SampleOffers.NO_BRIDGE;
 import static dev.leasehold.ha.record.SampleRecords.THEN;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -303,6 +304,38 @@ class FailoverForecastTest {
     long minute = 60_000_000_000L;
     assertThat(lostCover(warnings, minute)).containsExactly("WARNING kvm1: net, new");
     assertThat(warnings.withoutOffer(facts(), live, minute)).containsExactly(new Member(3, 1));
+  }
+
+  @Test
+  void aDoubtRanksHostsAndWarnsButHidesNoLackOfMemory() {
+    runs("a", 1, 6);
+    runs("b", 1, 6);
+    runs("c", 1, 6);
+    offers(1, 0, Map.of());
+    offers(2, 9, Map.of("a", NO_BRIDGE, "b", NO_BRIDGE, "c", NO_BRIDGE));
+    offers(3, 6, Map.of("b", "another disk"));
+    assertThat(placed()).containsExactly("a kvm3", "b kvm2", "c -");
+    assertThat(check())
+        .contains(
+            "WARNING the cluster is not ready to lose a host: 1 of 3 HA guests would fail over, 1"
+                + " might, and 1 would stay down",
+            "WARNING guest b on kvm1 would be tried, but libvirt may refuse it: on kvm2: br7 is"
+                + " missing; on kvm3: another disk");
+    assertThat(lostCover(new FailoverWarnings(), 0)).containsExactly("WARNING kvm1: b, c");
+  }
+
+  @Test
+  void anObstacleIsReadAsAVetoUnlessItIsMarkedAsADoubt() throws DamagedRecordException {
+    GuestRecord guest = runs("a", 1, 1);
+    Fields fields = new Fields();
+    SampleOffers.of(2, 0, records, Map.of("a", NO_BRIDGE)).verdicts().putInto(fields);
+    assertThat(Verdicts.in(fields).doubt(guest)).isPresent();
+    assertThat(Verdicts.in(fields).obstacle(guest)).isEmpty();
+    Fields unmarked = new Fields();
+    fields.keys().stream()
+        .filter(key -> !key.endsWith(".doubt"))
+        .forEach(key -> unmarked.putAll(key, fields.all(key)));
+    assertThat(Verdicts.in(unmarked).obstacle(guest)).contains(FailoverObstacle.of(NO_BRIDGE));
   }
 
   @Test

@@ -12,6 +12,9 @@ import java.util.Optional;
 
 /** Offers of the hosts kvmN, whose machine id is mN. */
 public final class SampleOffers {
+  /** The cause of the only obstacle in these offers that is a doubt. */
+  public static final String NO_BRIDGE = "br7 is missing";
+
   private SampleOffers() {}
 
   /** The offer of a host that has checked no guest. */
@@ -42,7 +45,7 @@ public final class SampleOffers {
                     StartVerdict.on(
                         guest,
                         Optional.ofNullable(obstacles.get(guest.guest().name()))
-                            .map(cause -> new FailoverObstacle(cause, ""))))
+                            .map(cause -> new FailoverObstacle(cause, "", cause.equals(NO_BRIDGE)))))
             .toList();
     return of(host, new MemoryCapacity(room, List.of()), false, Verdicts.of(verdicts));
   }

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 /**
  * What the failover check promises is what happens (docs/guide/high-availability.md). Guests with
  * different obstacles run on one host, its power is cut, and exactly the promised guests run on the
- * other. Run by name only; it takes five minutes.
+ * other, besides one whose bridge a hook creates. Run by name only; it takes five minutes.
  */
 @NeedsRoot
 class FailoverCheckRuns {
@@ -45,6 +45,20 @@ class FailoverCheckRuns {
           "twin", "another guest here has its name, but other disks",
           "viewed", "port 5977 of its display is in use");
 
+  /** Those of the stranded guests that libvirt is not asked to start. */
+  private static final List<String> VETOED = List.of("big2", "twin");
+
+  private static final String DOUBTED = "would be tried, but libvirt may refuse it";
+
+  /** Creates a bridge just before the guest that needs it starts. */
+  private static final String HOOK =
+      """
+      mkdir -p /etc/libvirt/hooks
+      printf '%s\\n' '#!/bin/sh' 'cat >/dev/null' \\
+        '[ $1/$2 != hooked/prepare ] || ip link add br9 type bridge || true' >/etc/libvirt/hooks/qemu
+      chmod +x /etc/libvirt/hooks/qemu
+      """;
+
   private static final List<String> PROMISED = List.of("big1", "db1", "mended");
 
   @Test
@@ -54,6 +68,9 @@ class FailoverCheckRuns {
       lab.explained(
           () -> {
             lab.leasehold("a", "key", "new").succeeded();
+            lab.sh("b", HOOK);
+            lab.run("stop-svc", "b", "libvirtd").succeeded(); // It looks for hooks when it starts.
+            lab.run("start-svc", "b", "libvirtd").succeeded();
             restartB(lab, "sed -i s/^restart_guests/#restart_guests/ " + CONF_FILE);
             startGuests(lab);
             hostWithoutHa(lab);
@@ -81,6 +98,8 @@ class FailoverCheckRuns {
       define(lab, "a", name, "");
     }
     define(lab, "a", "bridged", card.formatted("bridge", "br7"));
+    lab.sh("a", "ip link add br9 type bridge");
+    define(lab, "a", "hooked", card.formatted("bridge", "br9"));
     define(lab, "a", "mended", card.formatted("network", "lan"));
     define(
         lab, "a", "logged", "<serial type='file'><source path='" + OWN + "/logs/out'/></serial>");
@@ -141,7 +160,7 @@ class FailoverCheckRuns {
                 said -> said.contains("HA is on for laba, but not for this host")))
         .contains("restart_guests is not set here", "it lacks the cluster key");
     assertThat(lab.leasehold("a", "check").output())
-        .containsPattern("warning +failover: .* 0 of 10 HA guests would fail over");
+        .containsPattern("warning +failover: .* 0 of 11 HA guests would fail over");
     lab.bringKey();
     restartB(lab, "sed -i s/^#restart_guests/restart_guests/ " + CONF_FILE);
     lab.start("b", "db2").succeeded();
@@ -160,18 +179,18 @@ class FailoverCheckRuns {
             "check",
             said -> !said.contains("guest mended") && said.contains("port 5977"));
     assertThat(check)
-        .contains("3 of 11 HA guests would fail over")
+        .contains("3 of 12 HA guests would fail over, 7 might, and 2 would stay down")
+        .contains("guest hooked on laba " + DOUBTED + ": on labb: the bridge or interface br9")
         .contains("guest db1 on laba would fail over to labb, although")
-        .contains("guest db2 on labb would not fail over: on laba: port 5977");
+        .contains("guest db2 on labb " + DOUBTED + ": on laba: port 5977");
     STRANDED.forEach(
         (guest, cause) ->
             assertThat(check.lines())
-                .filteredOn(
-                    line -> line.contains("guest " + guest + " on laba would not fail over"))
+                .filteredOn(line -> line.contains("guest " + guest + " on laba would "))
                 .singleElement()
                 .asString()
-                .contains(cause));
-    await(lab, "b", "status --no-wait", said -> said.contains("big2, bridged, locked and 4 more"));
+                .contains(VETOED.contains(guest) ? "would not fail over" : DOUBTED, cause));
+    await(lab, "b", "status --no-wait", said -> said.contains("big2, bridged, hooked and 5 more"));
     eventually(
         "the daemon has announced the lost cover by itself",
         LONG,
@@ -186,11 +205,16 @@ class FailoverCheckRuns {
         () -> {
           String log = lab.log("b");
           return log.split("event=guest_down", -1).length > STRANDED.size()
-              && log.split("event=guest_restarted", -1).length > PROMISED.size();
+              && log.split("event=guest_restarted", -1).length > PROMISED.size() + 1;
         });
     assertThat(lab.virsh("b", "list", "--name", "--state-running").output().strip().lines())
-        .filteredOn(guest -> !guest.equals("db2"))
+        .contains("hooked")
+        .filteredOn(guest -> !List.of("db2", "hooked").contains(guest))
         .containsExactlyInAnyOrderElementsOf(PROMISED);
+    assertThat(lab.log("b").lines())
+        .as("the alarm has libvirt's words")
+        .filteredOn(line -> line.contains("guest bridged: failing over -> failed"))
+        .anyMatch(line -> line.contains("br7") && line.contains("No such device"));
     await(
         lab, "b", "status --no-wait", said -> STRANDED.keySet().stream().allMatch(said::contains));
   }

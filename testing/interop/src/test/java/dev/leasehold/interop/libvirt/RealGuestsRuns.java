@@ -86,7 +86,7 @@ class RealGuestsRuns {
           .contains(
               "6 of 8 HA guests would fail over",
               "guest old on laba would not",
-              "guest ejected on laba would not");
+              "guest ejected on laba would be tried");
     }
 
     /** The guest leaves an older TPM state on host b, which the failover must not use. */
@@ -220,9 +220,15 @@ class RealGuestsRuns {
 
     private void aCdIsEjectedByHand() {
       await("the first try fails", () -> lab.log("b").contains("/var/lib/libvirt/logs"));
+      // A try that has begun before the edit would start the guest with its CD.
+      lab.leasehold("b", "guests", "ejected", "--pause", "1h").succeeded();
+      await(
+          "no try is under way",
+          () -> lab.leasehold("b", "why", "ejected").output().contains("failover is paused until"));
       lab.sh(
           "b",
           "virsh change-media ejected hda --eject --config; mkdir -m 777 /var/lib/libvirt/logs");
+      lab.leasehold("b", "guests", "ejected", "--pause", "0").succeeded();
       awaitRestart("ejected");
       assertThat(lab.sh("b", "virsh dumpxml ejected; virsh dumpxml ejected --inactive"))
           .doesNotContain("tools.iso");

@@ -35,6 +35,9 @@ final class FailoverHost {
     NO_KEY,
     FENCE_COMMAND,
 
+    /** The host's check has a doubt about each guest, whatever its libvirt then does. */
+    DOUBTS,
+
     /** libvirt has an {@code auto_start_delay} of a minute. */
     START_DELAY,
     /** Each read of a guest's record takes longer than a line of a scenario. */

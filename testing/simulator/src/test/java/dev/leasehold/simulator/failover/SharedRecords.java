@@ -2,6 +2,7 @@
 package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
@@ -271,11 +272,14 @@ final class SharedRecords implements GuestRecords {
     return callWithKey(() -> new TreeMap<>(content.policies));
   }
 
-  /** Publishes that this host has checked all guests that it knows, and can start them. */
+  /** Publishes that this host has checked all guests that it knows, and has no veto. */
   void offer(Member me) throws IOException {
+    Optional<FailoverObstacle> doubt =
+        Optional.of(FailoverObstacle.of("the bridge or interface br7 is missing").asDoubt())
+            .filter(_ -> host.traits().contains(FailoverHost.Trait.DOUBTS));
     Verdicts verdicts =
         Verdicts.of(
-            records().stream().map(it -> Verdicts.StartVerdict.on(it, Optional.empty())).toList());
+            records().stream().map(it -> Verdicts.StartVerdict.on(it, doubt)).toList());
     Offer offer =
         new Offer(
             host.machine(),
