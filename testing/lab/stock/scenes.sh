@@ -104,8 +104,8 @@ scene_confined() { # A process under the AppArmor profile of web1 tries what an 
   undisturbed "${guests[@]}"
 }
 
-scene_patch_day() { # One host after the other is drained and rebooted, and gets its guests back.
-  local host
+scene_patch_day() { # One host after the other is drained from kvm1, is rebooted, and gets its guests back.
+  local host guest
   await_offers
   for host in kvm1 kvm2; do
     on kvm1 leasehold drain $host
@@ -113,7 +113,21 @@ scene_patch_day() { # One host after the other is drained and rebooted, and gets
     on $host systemctl --no-block reboot || true
     within 300 "the boot of $host" has_booted $host
     await_protection
-    on $host leasehold drain --end --bring-back
+    if [ $host = kvm1 ]; then
+      await_output kvm1 'leasehold status' 'away from kvm1: vault, web1'
+      on kvm1 leasehold drain --end --bring-back
+    else
+      on kvm1 leasehold drain kvm2 --end </dev/null
+      await_offers
+      await_output kvm1 'leasehold status' 'away from kvm2: db2'
+      on kvm1 leasehold home
+    fi
+  done
+  on kvm1 leasehold status >patched || true # The alarms are judged after the scene.
+  ! grep 'away from' patched || fail 'status names a guest that is away'
+  for guest in "${guests[@]}"; do
+    grep -Eq "^$guest +running +${home[$guest]} " patched || fail "status does not show $guest at home: see $PWD/patched"
+    [ "$(for host in kvm1 kvm2; do ! runs $host $guest || echo $host; done)" = "${home[$guest]}" ] || fail "$guest has no QEMU at home, or has one elsewhere"
   done
   [ "$(defined kvm1)/$(defined kvm2)" = 'vault web1/db2' ] || fail "kvm1 defines $(defined kvm1), and kvm2 $(defined kvm2)"
   [ "$(defined kvm1 --autostart)/$(defined kvm2 --autostart)" = web1/db2 ] || fail 'an autostart setting has changed'

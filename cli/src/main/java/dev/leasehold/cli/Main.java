@@ -17,6 +17,7 @@ import dev.leasehold.cli.libvirt.CheckCommand;
 import dev.leasehold.cli.libvirt.DrainCommand;
 import dev.leasehold.cli.libvirt.GuestsCommand;
 import dev.leasehold.cli.libvirt.HaCommand;
+import dev.leasehold.cli.libvirt.HomeCommand;
 import dev.leasehold.cli.libvirt.MigrateCommand;
 import dev.leasehold.cli.local.EventsCommand;
 import dev.leasehold.cli.local.TestNotifyCommand;
@@ -97,6 +98,7 @@ public final class Main {
         List.of(
             new DrainCommand(),
             new MigrateCommand(),
+            new HomeCommand(),
             new MaintenanceCommand(),
             new FencedCommand(),
             new RetireCommand(),

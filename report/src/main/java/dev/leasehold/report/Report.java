@@ -127,6 +127,7 @@ public record Report(
    * @param isProtected whether leases protect all its writable disks from split brain
    * @param failoverAt when the guest is going to be started on another host, if that is known
    * @param cause explains the state, or why the guest cannot fail over; may be empty
+   * @param home the name of the host where the guest belongs; empty if it is retired or not known
    */
   public record Guest(
       String name,
@@ -136,7 +137,27 @@ public record Report(
       boolean isProtected,
       Ha ha,
       Optional<Instant> failoverAt,
-      String cause) {
+      String cause,
+      Optional<String> home) {
+
+    /** Creates a guest whose home is not known. */
+    public Guest(
+        String name,
+        Optional<UUID> uuid,
+        State state,
+        String host,
+        boolean isProtected,
+        Ha ha,
+        Optional<Instant> failoverAt,
+        String cause) {
+      this(name, uuid, state, host, isProtected, ha, failoverAt, cause, Optional.empty());
+    }
+
+    /** Whether the guest has a home, and is on another host. */
+    public boolean isAway() {
+      return home.filter(it -> !it.equals(host)).isPresent();
+    }
+
     /** The states of a guest (docs/guide/high-availability.md). */
     public enum State {
       /** The guest runs on a live host. */
@@ -171,11 +192,11 @@ public record Report(
 
     /** Returns this guest with another cause. */
     public Guest because(String other) {
-      return new Guest(name, uuid, state, host, isProtected, ha, failoverAt, other);
+      return new Guest(name, uuid, state, host, isProtected, ha, failoverAt, other, home);
     }
 
     private Guest unprotected() {
-      return new Guest(name, uuid, state, host, false, ha, failoverAt, cause);
+      return new Guest(name, uuid, state, host, false, ha, failoverAt, cause, home);
     }
   }
 

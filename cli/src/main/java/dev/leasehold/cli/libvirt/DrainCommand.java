@@ -6,14 +6,16 @@ import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.maintenance.Convergence;
 import dev.leasehold.ha.maintenance.Drain;
-import dev.leasehold.ha.maintenance.DrainedGuests;
+import dev.leasehold.ha.placement.Homes;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -74,7 +76,7 @@ public final class DrainCommand extends Subcommand {
 
   @Option(
       names = "--bring-back",
-      description = "With --end: bring back the guests that the drain has moved, without asking.")
+      description = "With --end: bring back the guests whose home is that host, without asking.")
   boolean bringBack;
 
   @Parameters(index = "0", arity = "0..1", paramLabel = "HOST")
@@ -91,7 +93,7 @@ public final class DrainCommand extends Subcommand {
     }
     return DrainSite.run(
         terminal,
-        host -> ends ? host.exclusively(_ -> end(host, terminal)) : begin(host, terminal));
+        host -> ends ? end(host, terminal) : begin(host, terminal));
   }
 
   private int begin(DrainSite host, Terminal terminal) throws IOException, Failure {
@@ -107,7 +109,7 @@ public final class DrainCommand extends Subcommand {
       throw new UsageException("--to names this host; name another one");
     }
     host.tryWayBackToo();
-    Drain drain = host.prepare(_ -> true, target, cold);
+    Drain drain = host.prepare(target, cold);
     if (host.announceLongPause()
         && !dryRun
         && mayAsk()
@@ -157,23 +159,45 @@ public final class DrainCommand extends Subcommand {
 
   private static int drain(DrainSite host, Drain drain, Terminal terminal) throws IOException {
     String name = host.machine().name();
-    DrainedGuests moved = new DrainedGuests(StateDirectory.path());
     if (host.store().isPresent()) {
-      if (!host.store().get().policy(host.machine().id()).drained()) {
-        moved.clear(terminal::printError);
-      }
+      adoptHomeless(host);
       mark(host, host.machine().id(), true);
       host.printLine(
           "Host %s is drained: it takes no guests until you run \"leasehold drain%s --end\"."
               .formatted(name, Forwarding.isForwarded() ? " " + name : ""));
     }
+    List<UUID> recorded =
+        host.store().isPresent()
+            ? host.store().get().records().stream().map(GuestRecord::uuid).toList()
+            : List.of();
+    List<String> waysBack = new ArrayList<>();
     List<String> staying =
-        host.execute(drain, (guest, to) -> moved.add(guest, to, terminal::printError));
+        host.execute(
+            drain,
+            (guest, to) -> {
+              if (!recorded.contains(guest.uuid())) {
+                waysBack.add(
+                    "Guest %s has no record, and so no home. To bring it back, run on %s: leasehold migrate %s %s"
+                        .formatted(guest.name(), to, ShellWord.of(guest.name()), ShellWord.of(name)));
+              }
+            });
+    waysBack.forEach(host::printLine);
     host.printLine(
         staying.isEmpty()
             ? "Host %s is empty.".formatted(name)
             : "Host %s is NOT empty: it still has %s.".formatted(name, String.join(", ", staying)));
     return host.exitCode(staying);
+  }
+
+  /** Makes this host the home of its guests whose home was retired, so that they come back. */
+  private static void adoptHomeless(DrainSite host) throws IOException {
+    Homes homes = host.homes().orElseThrow();
+    for (GuestRecord guest : homes.facts().running()) {
+      if (guest.run().machine().equals(host.machine().id())
+          && homes.of(guest).isEmpty()) {
+        HomeCommand.assign(host, guest, host.machine().name());
+      }
+    }
   }
 
   /** Records for the other hosts whether a machine is drained. */
@@ -185,38 +209,31 @@ public final class DrainCommand extends Subcommand {
   private int end(DrainSite host, Terminal terminal) throws IOException, Failure {
     String name = named.orElse(host.machine().name());
     if (host.store().isPresent()) {
-      mark(host, host.machineOf(name), false);
+      int _ =
+          host.exclusively(
+              _ -> {
+                mark(host, host.machineOf(name), false);
+                return ExitCode.OK.number();
+              });
       host.printLine("Host %s takes guests again.".formatted(name));
     } else {
       host.printLine(
           "Host %s has no HA, so the drain is not recorded for the other hosts.".formatted(name));
     }
-    List<DrainedGuests.Moved> away = host.stillAway();
-    if (away.isEmpty() || !(bringBack || wantsBack(away, host, terminal))) {
-      return ExitCode.OK.number();
-    }
-    Relocation relocation = new Relocation(host, cold, false);
-    for (DrainedGuests.Moved guest : away) {
-      try {
-        int _ = relocation.bringBack(guest);
-      } catch (Failure e) {
-        terminal.printError(String.valueOf(e.getMessage()));
-      }
-    }
-    host.awaitEffect();
-    return (host.stillAway().isEmpty() ? ExitCode.OK : ExitCode.NO).number();
+    List<GuestRecord> away = host.homes().map(it -> it.awayFrom(name)).orElse(List.of());
+    return !away.isEmpty() && (bringBack || wantsBack(away, name, host, terminal))
+        ? HomeCommand.send(away, new Relocation(host, cold, false), terminal)
+        : ExitCode.OK.number();
   }
 
-  private static boolean wantsBack(
-      List<DrainedGuests.Moved> away, DrainSite host, Terminal terminal) {
+  private static boolean wantsBack(List<GuestRecord> away, String name, DrainSite host, Terminal terminal) {
     host.printLine(
-        "The drain has moved away: "
-            + String.join(", ", away.stream().map(DrainedGuests.Moved::name).toList())
-            + ".");
+        "Away from %s: %s."
+            .formatted(name, String.join(", ", away.stream().map(it -> it.guest().name()).toList())));
     if (agrees(terminal, "Bring these guests back now?")) {
       return true;
     }
-    host.printLine("To bring these guests back: leasehold drain --end --bring-back");
+    host.printLine("To bring these guests back: leasehold home --host " + ShellWord.of(name));
     return false;
   }
 }

@@ -20,12 +20,12 @@ import dev.leasehold.ha.host.GuestFiles;
 import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.ha.maintenance.Drain;
 import dev.leasehold.ha.maintenance.Drain.HostedGuest;
-import dev.leasehold.ha.maintenance.DrainedGuests;
 import dev.leasehold.ha.maintenance.GuestMover;
 import dev.leasehold.ha.maintenance.HostConnections;
 import dev.leasehold.ha.maintenance.Mobility;
 import dev.leasehold.ha.maintenance.StoragePace;
 import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.placement.Homes;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.libvirt.client.Virsh;
@@ -52,7 +52,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
@@ -145,11 +144,16 @@ final class DrainSite implements Drain.DrainPort {
     }
   }
 
+  /** Limits {@link #guests}, and so the next drain, to some of this host's guests. */
+  void choose(Predicate<HostedGuest> which) {
+    isChosen = which;
+  }
+
   /**
-   * Prepares the moves of some or all guests. A mistyped target is refused before anything is
+   * Prepares the moves of the chosen guests. A mistyped target is refused before anything is
    * changed. The cluster's records cannot tell, because the user may name a host that has no HA.
    */
-  Drain prepare(Predicate<HostedGuest> which, Optional<String> target, boolean mayMoveCold)
+  Drain prepare(Optional<String> target, boolean mayMoveCold)
       throws Failure {
     if (target.isPresent() && !unconnected(List.of(target.get())).isEmpty()) {
       throw new Failure(
@@ -157,7 +161,6 @@ final class DrainSite implements Drain.DrainPort {
           "the connection to host %s fails, so nothing was changed"
               .formatted(Printable.line(target.get())));
     }
-    isChosen = which;
     return new Drain(this, machine.id(), target, mayMoveCold);
   }
 
@@ -239,8 +242,14 @@ final class DrainSite implements Drain.DrainPort {
     return store;
   }
 
-  Optional<GuestRecord> recordOf(UUID guest) throws IOException {
-    return store.isPresent() ? store.get().record(guest) : Optional.empty();
+  /**
+   * Reads the homes of all guests; empty in a cluster without HA. All hosts count as alive, so that
+   * a drain can be ended before the daemon has joined.
+   */
+  Optional<Homes> homes() throws IOException {
+    return store.isEmpty()
+        ? Optional.empty()
+        : Optional.of(new Homes(FailoverInquiry.facts(store.get(), config, _ -> true)));
   }
 
   /**
@@ -256,11 +265,6 @@ final class DrainSite implements Drain.DrainPort {
       pause("the daemon of this host");
     }
     throw new IOException("the daemon of this host does not answer, or has not joined the cluster");
-  }
-
-  /** Returns the guests that a drain has moved and that still live elsewhere, sorted by name. */
-  List<DrainedGuests.Moved> stillAway() throws IOException {
-    return new DrainedGuests(StateDirectory.path()).stillAway(guests(), machine.id(), store);
   }
 
   private GuestMover moverOf(HostedGuest guest) {

@@ -45,6 +45,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Predicate;
 
 /** Reads what a command needs to know about the failover of the cluster's guests. */
 public final class FailoverInquiry {
@@ -63,11 +64,16 @@ public final class FailoverInquiry {
    */
   static FailoverFacts facts(GuestStore store, LeaseholdConfig config, DaemonReport daemon)
       throws IOException {
+    return facts(store, config, host -> isAlive(host, daemon, config));
+  }
+
+  static FailoverFacts facts(GuestStore store, LeaseholdConfig config, Predicate<Member> isAlive)
+      throws IOException {
     return new FailoverFacts(
         store.records(),
         store.offers(),
         store.policies(),
-        host -> isAlive(host, daemon, config),
+        isAlive,
         config.restarts()::rank,
         HostPorts.clock().wallTime());
   }

@@ -8,8 +8,6 @@ import dev.leasehold.console.Printable;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.maintenance.Drain;
-import dev.leasehold.ha.maintenance.Drain.HostedGuest;
-import dev.leasehold.ha.maintenance.DrainedGuests;
 import dev.leasehold.ha.maintenance.StoppedGuestMover;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
@@ -20,7 +18,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
-import java.util.function.Predicate;
 
 /**
  * Moves one guest, wherever it is. Only a running guest's own host knows its jobs and can send it,
@@ -31,9 +28,8 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
 
   /** Moves one guest, given by its name or its UUID, and returns the command's exit code. */
   int move(String guest, Optional<String> target) throws IOException, Failure {
-    Predicate<HostedGuest> isMeant =
-        it -> it.name().equals(guest) || it.uuid().toString().equals(guest);
-    if (host.guests().stream().noneMatch(isMeant)) {
+    host.choose(it -> it.name().equals(guest) || it.uuid().toString().equals(guest));
+    if (host.guests().isEmpty()) {
       return move(recordOf(guest), target.orElse(host.machine().name()));
     }
     if (target.filter(this::isHere).isPresent()) {
@@ -43,7 +39,7 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
       throw new UsageException(
           "HA is not set up, so Leasehold cannot choose a host\nName the HOST.");
     }
-    Drain drain = host.prepare(isMeant, target, mayMoveCold);
+    Drain drain = host.prepare(target, mayMoveCold);
     boolean _ = host.announceLongPause();
     return isDryRun
         ? host.exitCode(drain.dryRun())
@@ -63,14 +59,6 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
       return forward(runs ? record.run().host() : target, record.uuid(), name, target);
     }
     return fetch(record);
-  }
-
-  int bringBack(DrainedGuests.Moved guest) throws IOException, Failure {
-    Optional<GuestRecord> record = host.recordOf(guest.uuid());
-    String here = host.machine().name();
-    return record.isPresent()
-        ? move(record.get(), here)
-        : forward(guest.host(), guest.uuid(), guest.name(), here);
   }
 
   private boolean isHere(String name) {

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.console.Printable;
 import dev.leasehold.report.GuestText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 
 /** The table of the cluster's guests, as {@code status} and {@code guests} print it. */
 public final class GuestTable {
@@ -14,6 +18,10 @@ public final class GuestTable {
 
   /** Returns the table of these guests; empty if there are none. */
   public static Optional<String> of(List<Guest> guests, Instant now) {
+    return rows(guests, now).map(table -> table + away(guests));
+  }
+
+  private static Optional<String> rows(List<Guest> guests, Instant now) {
     Table table = new Table("GUEST", "STATE", "HOST", "DISKS", "HA", "NOTE");
     for (Guest guest : guests) {
       table.row(
@@ -25,6 +33,22 @@ public final class GuestTable {
           guest.cause());
     }
     return table.text();
+  }
+
+  /** Names the guests that are away from each home; an empty string if all are at home. */
+  private static String away(List<Guest> guests) {
+    Map<String, List<String>> byHome = new TreeMap<>();
+    for (Guest guest : guests) {
+      if (guest.isAway()) {
+        byHome.computeIfAbsent(guest.home().orElseThrow(), _ -> new ArrayList<>()).add(guest.name());
+      }
+    }
+    StringBuilder text = new StringBuilder();
+    byHome.forEach(
+        (home, names) ->
+            text.append(Printable.line("away from " + home + ": " + String.join(", ", names)))
+                .append('\n'));
+    return byHome.isEmpty() ? "" : text + "to send guests home: leasehold home\n";
   }
 
   /**
@@ -46,7 +70,8 @@ public final class GuestTable {
         isCurrent
             ? "guests that run well on other hosts"
             : "guests of other hosts, whose present states are not known";
-    return of(shown, now).orElse("")
+    return rows(shown, now).orElse("")
+        + away(report.guests())
         + (leftOut == 0 ? "" : "%s: %s; --all lists them\n".formatted(those, leftOut))
         + (stopped == 0 ? "" : "stopped guests: %s; --all lists them\n".formatted(stopped));
   }

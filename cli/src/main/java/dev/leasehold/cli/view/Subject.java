@@ -32,6 +32,7 @@ import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.status.Detail;
@@ -287,7 +288,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
    * A clause that says on which host the guest ran last, after a semicolon; empty if that is not
    * known.
    */
-  static String home(Optional<GuestRecord> lastRun, Instant now) {
+  static String lastHost(Optional<GuestRecord> lastRun, Instant now) {
     return lastRun
         .filter(GuestRecord::isListed)
         .map(GuestRecord::run)
@@ -299,6 +300,18 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
                         ClockTime.of(run.since(), now),
                         run.end() == GuestRecord.End.CRASHED ? ", where its QEMU has crashed" : ""))
         .orElse("");
+  }
+
+  /** A remark if the guest is away from its home. */
+  Optional<WhyAnswer> away(View view) {
+    return reported(view)
+        .filter(Report.Guest::isAway)
+        .flatMap(Report.Guest::home)
+        .map(
+            home ->
+                WhyAnswer.ok(
+                    "its home is " + Printable.line(home),
+                    "to send it there: leasehold home " + ShellWord.of(operand)));
   }
 
   /** A verdict if the guest's definition on this host is older than its last run or its data. */

@@ -337,6 +337,7 @@ public final class WhyCommand extends Subcommand {
       long hostId = running.get().holder().hostId();
       reasons.addAll(
           uses(subject, view, it -> it.holder().hostId() != hostId && !it.isUnresponsive()));
+      subject.away(view).ifPresent(reasons::add);
       String where = running.get().forDisplay().place(now, ZoneId.systemDefault());
       String state = isPaused(subject.operand(), view) ? " is paused, and has its disks" : " runs";
       return WhyAnswer.ok(subject.guest() + state + where, "").and(reasons);
@@ -361,10 +362,10 @@ public final class WhyCommand extends Subcommand {
         .ifPresent(reasons::addFirst);
     newer.ifPresent(reasons::addFirst);
     Optional<WhyAnswer> stopped = stopped(subject, view, leases, now);
-    String home = Subject.home(lastRun, now);
+    String lastHost = Subject.lastHost(lastRun, now);
     if (!reasons.isEmpty()) {
-      if (!home.isEmpty() && down.isEmpty() && uses(subject, view, _ -> true).isEmpty()) {
-        reasons.add(WhyAnswer.ok(subject.guest() + " holds no lease" + home, ""));
+      if (!lastHost.isEmpty() && down.isEmpty() && uses(subject, view, _ -> true).isEmpty()) {
+        reasons.add(WhyAnswer.ok(subject.guest() + " holds no lease" + lastHost, ""));
       }
       stopped.map(past -> WhyAnswer.ok(past.words(), "")).ifPresent(reasons::add);
       return WhyAnswer.worstFirst(reasons);
@@ -373,7 +374,7 @@ public final class WhyCommand extends Subcommand {
       return WhyAnswer.ok(stopped.get().words(), stopped.get().remedy().orElse(""));
     }
     if (isGuest) {
-      return WhyAnswer.ok(subject.guest() + " can start: its disks are free" + home, start)
+      return WhyAnswer.ok(subject.guest() + " can start: its disks are free" + lastHost, start)
           .and(here.isOk() ? List.of() : List.of(here));
     }
     if (!leases.isEmpty()) {

@@ -15,6 +15,26 @@ class GuestTableTest {
         name, Optional.empty(), state, "kvm1", true, Guest.Ha.ON, Optional.empty(), cause);
   }
 
+  private static Guest withHome(String name, String home) {
+    return new Guest(
+        name,
+        Optional.empty(),
+        Guest.State.RUNNING,
+        "kvm1",
+        true,
+        Guest.Ha.ON,
+        Optional.empty(),
+        "",
+        Optional.of(home));
+  }
+
+  @Test
+  void theGuestsThatAreAwayFollowTheTable() {
+    List<Guest> guests = List.of(withHome("a", "kvm2"), withHome("b", "kvm1"), withHome("c", "kvm2"));
+    assertThat(GuestTable.of(guests, Instant.EPOCH).orElseThrow())
+        .endsWith(" on\naway from kvm2: a, c\nto send guests home: leasehold home\n");
+  }
+
   @Test
   void aGuestThatHasFailedDoesNotReadAsIfAllWereWell() {
     List<Guest> guests =

@@ -18,6 +18,7 @@ import dev.leasehold.ha.control.GuestState;
 import dev.leasehold.ha.control.Ports;
 import dev.leasehold.ha.control.RecordProblem;
 import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.placement.Homes;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
@@ -287,7 +288,7 @@ final class ClusterOverview {
                     record.isProtected(),
                     ha,
                     decision.failoverAt(),
-                    reason.isEmpty() ? obstacle.orElse("") : reason));
+                    reason.isEmpty() ? obstacle.orElse("") : reason, cluster.flatMap(it -> new Homes(it.facts()).of(record))));
   }
 
   /**

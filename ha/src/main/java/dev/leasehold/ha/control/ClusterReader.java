@@ -8,6 +8,7 @@ import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecords.RecordsAndPolicies;
 import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.PollInterval;
 import dev.leasehold.lease.Member;
 import java.io.IOException;
@@ -202,6 +203,25 @@ final class ClusterReader {
     return known.isPresent()
         ? known.get().hasHa(guest, autostart)
         : ports.store().policy(guest.toString()).hasHa(ports.daemon().haDefault(), autostart);
+  }
+
+  /** Returns the home of a guest that comes to this host. May block on storage. */
+  Home homeAfter(GuestRecord before, boolean isRestart) throws IOException {
+    Ports.Settings host = ports.settings();
+    return Home.next(before, host.machine(), host.name(), isRestart, this::policiesOfMove);
+  }
+
+  /**
+   * Reads the policies anew, because a drain may have begun since the last snapshot. If that fails,
+   * the snapshot must do: a guest needs its record more than the right home.
+   */
+  private Home.MovePolicies policiesOfMove(GuestRecord before) throws IOException {
+    try {
+      return ports.store().policiesOfMove(before);
+    } catch (IOException e) {
+      FailoverFacts facts = last.orElseThrow(() -> e).facts();
+      return new Home.MovePolicies(facts.policyOf(before), facts.policyOf(before.run().machine()));
+    }
   }
 
   /** The ids of this host's cluster keys, and the HA setting of a guest. */

@@ -12,6 +12,7 @@ import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecord.Run;
 import dev.leasehold.ha.record.GuestRecord.Traits;
 import dev.leasehold.ha.record.GuestRecords;
+import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.PathLinks;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.ha.record.UnfitReason;
@@ -321,6 +322,7 @@ final class RunRecorder {
       } else if (own.isEmpty() && stored.filter(this::isSurelyLost).isPresent()) {
         rescue = Optional.of(process.id());
       }
+      Home home = home();
       Traits traits = describe();
       boolean isWanted =
           cluster.hasHa(guest.uuid(), traits.autostart())
@@ -328,7 +330,7 @@ final class RunRecorder {
       Function<Packing, GuestRecord> recordOf =
           packed ->
               recordOf(
-                  traits.packed(isWanted, packed.fault(), packed.unfit(), packed.digest()), packed);
+                  traits.packed(isWanted, packed.fault(), packed.unfit(), packed.digest()), packed, home);
       Optional<Packing> result = storeIfChanged(recordOf);
       if (result.isEmpty()) {
         return stored;
@@ -360,6 +362,20 @@ final class RunRecorder {
           .filter(run -> run.machine().equals(ports.settings().machine()));
     }
 
+    /** The home is decided once for each process, even if a late write replaces its record. */
+    private Home home() throws IOException {
+      Optional<GuestRecord> decided =
+          own.or(() -> written.filter(it -> it.isOf(ports.settings().machine(), process.id())));
+      if (decided.isPresent() || before.isEmpty()) {
+        return decided.map(GuestRecord::home).orElse(Home.PRESENT_HOST);
+      }
+      // The note of a restart is gone if the guest was started before its record could be written.
+      boolean isRestart =
+          (ledger.note().restart().isPresent() && process.isStarting() && !process.migrates())
+              || before.get().starter().equals(Optional.of(me));
+      return cluster.homeAfter(before.get(), isRestart);
+    }
+
     private Traits describe() throws IOException {
       Optional<Definition.Local> defined = ports.definitions().find(guest.uuid(), guest.name());
       Definition definition =
@@ -378,7 +394,7 @@ final class RunRecorder {
               before, own.isPresent(), links, hasNewLease, definition, defined));
     }
 
-    private GuestRecord recordOf(Traits traits, Packing packed) {
+    private GuestRecord recordOf(Traits traits, Packing packed, Home home) {
       Run run =
           new Run(
               ports.settings().machine(),
@@ -399,7 +415,7 @@ final class RunRecorder {
           before.map(GuestRecord::restarts).orElse(List.of()),
           false,
           Optional.empty(),
-          firmwareVersion(packed));
+          firmwareVersion(packed), home);
     }
 
     /**

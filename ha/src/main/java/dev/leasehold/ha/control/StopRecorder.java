@@ -233,7 +233,7 @@ final class StopRecorder {
       next =
           new RecordWithArchive(
               next.record()
-                  .fetchedBy(ports.settings().machine(), ports.settings().name(), defined.get()),
+                  .fetchedBy(ports.settings().machine(), ports.settings().name(), defined.get(), cluster.homeAfter(known, false)),
               next.archive());
     }
     next = withDefinition(next, defined);

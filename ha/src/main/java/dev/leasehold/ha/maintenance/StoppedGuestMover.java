@@ -19,6 +19,7 @@ import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.ha.record.UnfitReason;
 import dev.leasehold.libvirt.client.LibvirtException;
@@ -73,9 +74,10 @@ public record StoppedGuestMover(
    * @throws IOException if libvirt or the storage fails, or the record has changed
    */
   public void fetch(GuestRecord record, Instant now, Consumer<String> notice) throws IOException {
+    Home home = Home.next(record, machine.id(), machine.name(), false, store::policiesOfMove);
     Definition.Local defined = define(unchanged(record), now, notice);
     store.keep(
-        record.fetchedBy(machine.id(), machine.name(), defined), unchanged(record).archive());
+        record.fetchedBy(machine.id(), machine.name(), defined, home), unchanged(record).archive());
   }
 
   private RecordWithArchive unchanged(GuestRecord record) throws IOException {

@@ -4,6 +4,7 @@ package dev.leasehold.ha.placement;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.HugePages;
 import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.Policy;
@@ -105,7 +106,7 @@ public final class Placement {
    * @return a choice for each guest, in the order of a failover
    */
   public List<Choice> of(Collection<GuestRecord> guests) {
-    Round round = new Round();
+    Round round = new Round(false);
     List<Choice> choices = new ArrayList<>();
     for (GuestRecord guest : guests.stream().sorted(FailoverFacts.order(facts.rank())).toList()) {
       Choice choice = round.choose(guest, _ -> true);
@@ -115,9 +116,12 @@ public final class Placement {
     return choices;
   }
 
-  /** Begins a placement in which the caller goes through the guests itself. */
+  /**
+   * Begins the placement of a drain, which goes through the guests itself. A guest's home counts
+   * for more than free memory here. In a failover it does not, because no host waits for another.
+   */
   public Round newRound() {
-    return new Round();
+    return new Round(true);
   }
 
   /** Returns the huge pages that a guest takes, as its own host has published them. */
@@ -166,7 +170,11 @@ public final class Placement {
     /** The hosts to which the guests of a machine may go, by the id of that machine. */
     private final Map<String, List<TargetHost>> othersThan = new HashMap<>();
 
-    private Round() {}
+    private final boolean prefersHomes;
+
+    private Round(boolean prefersHomes) {
+      this.prefersHomes = prefersHomes;
+    }
 
     /** Chooses a guest's target among the allowed hosts. Only {@link #take} uses up its room. */
     public Choice choose(GuestRecord guest, Predicate<Offer> isAllowed) {
@@ -242,7 +250,14 @@ public final class Placement {
         return isConnected;
       }
       int moreMates = groupMembersOn(host, group) - groupMembersOn(than, group);
+      if (moreMates == 0 && prefersHomes && isHome(host, guest) != isHome(than, guest)) {
+        return isHome(host, guest);
+      }
       return moreMates == 0 ? host.room.memory() > than.room.memory() : moreMates < 0;
+    }
+
+    private boolean isHome(TargetHost host, GuestRecord guest) {
+      return host.offer.host().equalsIgnoreCase(Home.nameOf(guest, facts.policyOf(guest)));
     }
 
     private int groupMembersOn(TargetHost host, String group) {

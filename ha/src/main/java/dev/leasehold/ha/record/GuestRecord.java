@@ -37,7 +37,8 @@ public record GuestRecord(
     List<Instant> restarts,
     boolean tried,
     Optional<Member> starter,
-    Optional<FirmwareVersion> firmware) {
+    Optional<FirmwareVersion> firmware,
+    Home home) {
 
   /** The most restarts of one guest within an hour. */
   public static final int MAX_RESTARTS = 3;
@@ -292,7 +293,7 @@ public record GuestRecord(
   /** Returns the first record of a guest that has no firmware state. */
   public static GuestRecord of(Traits guest, Run run, List<RecordedLease> leases) {
     return new GuestRecord(
-        guest, run, leases, List.of(), false, Optional.empty(), Optional.empty());
+        guest, run, leases, List.of(), false, Optional.empty(), Optional.empty(), Home.PRESENT_HOST);
   }
 
   /** The UUID of the guest. */
@@ -350,7 +351,7 @@ public record GuestRecord(
             run.paused(),
             end,
             Optional.empty());
-    return new GuestRecord(guest, over, leases, restarts, tried, starter, firmware);
+    return new GuestRecord(guest, over, leases, restarts, tried, starter, firmware, home);
   }
 
   /** This record as it counts after {@link GuestRecords#withdraw}: no host restarts the guest. */
@@ -360,7 +361,7 @@ public record GuestRecord(
 
   /** Returns this record with other traits. */
   public GuestRecord with(Traits traits) {
-    return new GuestRecord(traits, run, leases, restarts, tried, starter, firmware);
+    return new GuestRecord(traits, run, leases, restarts, tried, starter, firmware, home);
   }
 
   /** Returns the definitions that Leasehold has left on other hosts. */
@@ -388,7 +389,7 @@ public record GuestRecord(
    * Returns the record of a stopped guest whose definition another host has fetched. That host
    * counts as the guest's last one. The leases and the firmware state still name the last run.
    */
-  public GuestRecord fetchedBy(String machine, String host, Definition.Local local) {
+  public GuestRecord fetchedBy(String machine, String host, Definition.Local local, Home next) {
     Definition moved =
         guest
             .definition()
@@ -413,12 +414,12 @@ public record GuestRecord(
         restarts,
         false,
         Optional.empty(),
-        Optional.of(firmwareVersion()));
+        Optional.of(firmwareVersion()), next);
   }
 
   /** Returns this record with another version of the firmware state. */
   public GuestRecord with(FirmwareVersion version) {
-    return new GuestRecord(guest, run, leases, restarts, tried, starter, Optional.of(version));
+    return new GuestRecord(guest, run, leases, restarts, tried, starter, Optional.of(version), home);
   }
 
   /**
@@ -429,7 +430,7 @@ public record GuestRecord(
    */
   public GuestRecord attempted(
       List<RecordedLease> present, List<Instant> times, Optional<Member> by) {
-    return new GuestRecord(guest, run, present, times, true, by, firmware);
+    return new GuestRecord(guest, run, present, times, true, by, firmware, home);
   }
 
   /**
@@ -474,14 +475,14 @@ public record GuestRecord(
             guest.digest());
     List<RecordedLease> remaining =
         leases.stream().filter(it -> disks.contains(it.disk())).toList();
-    return new GuestRecord(edited, run, remaining, restarts, tried, starter, firmware);
+    return new GuestRecord(edited, run, remaining, restarts, tried, starter, firmware, home);
   }
 
   /** Returns this record without the leases of the images with these paths. */
   public GuestRecord withoutLeasesOf(List<String> images) {
     List<RecordedLease> remaining =
         leases.stream().filter(it -> !images.contains(it.disk())).toList();
-    return new GuestRecord(guest, run, remaining, restarts, tried, starter, firmware);
+    return new GuestRecord(guest, run, remaining, restarts, tried, starter, firmware, home);
   }
 
   /**
@@ -497,7 +498,7 @@ public record GuestRecord(
         List.of(),
         false,
         Optional.empty(),
-        Optional.of(firmwareVersion()));
+        Optional.of(firmwareVersion()), home);
   }
 
   /** Whether the guest is stopped, and its last host has no definition of it. */

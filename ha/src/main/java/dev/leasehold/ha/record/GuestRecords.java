@@ -53,6 +53,13 @@ public interface GuestRecords {
    */
   Policy policy(String what) throws IOException;
 
+  /** Reads the policies of a guest and of its recorded host from the storage. */
+  default Home.MovePolicies policiesOfMove(GuestRecord before) throws IOException {
+    return new Home.MovePolicies(
+        policy(before.uuid().toString()),
+        before.isForgotten() ? Policy.DEFAULT : policy(before.run().machine()));
+  }
+
   /** Whether a guest has a file, whatever is in it. Needs no key. */
   boolean hasFile(UUID guest) throws IOException;
 

@@ -413,6 +413,7 @@ public final class GuestStore implements GuestRecords {
             .putAll("restarts", record.restarts())
             .put("tried", record.tried());
     guest.definition().putInto(head);
+    record.home().putInto(head);
     run.halt().ifPresent(cause -> head.put("halt", cause.text()));
     record.starter().ifPresent(starter -> head.put("starter", text(starter)));
     return head.putItems(
@@ -534,7 +535,7 @@ public final class GuestStore implements GuestRecords {
         head.all("restarts", StoredTime::parse),
         head.get("tried", Boolean::parseBoolean),
         head.find("starter", GuestStore::member),
-        firmwareIn(head));
+        firmwareIn(head), Home.of(head));
   }
 
   private static Optional<FirmwareVersion> firmwareIn(Fields head) throws DamagedRecordException {

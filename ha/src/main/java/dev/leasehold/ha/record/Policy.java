@@ -20,6 +20,7 @@ import java.util.UUID;
  * @param apart the group of guests with which a guest should not share a host; empty for none
  * @param handOver the cold move that a drain has begun for a guest, if there is one
  * @param activation what the drain of a host asks of the destination of its next migration
+ * @param home the home that was last named for a guest; {@link Home#nameOf} says whether it counts
  */
 public record Policy(
     Instant pausedUntil,
@@ -27,10 +28,11 @@ public record Policy(
     boolean drained,
     String apart,
     Optional<HandOver> handOver,
-    Optional<Activation> activation) {
+    Optional<Activation> activation,
+    Optional<Home.Assignment> home) {
   /** The policy of a guest or a host about which nothing was decided. */
   public static final Policy DEFAULT =
-      new Policy(Instant.EPOCH, Optional.empty(), false, "", Optional.empty(), Optional.empty());
+      new Policy(Instant.EPOCH, Optional.empty(), false, "", Optional.empty(), Optional.empty(), Optional.empty());
 
   /**
    * Says that a drain shuts one run of a guest down, for another host to start the guest. The drain
@@ -93,46 +95,53 @@ public record Policy(
             drained,
             apart,
             Optional.empty(),
+            Optional.empty(),
             Optional.empty());
     return Optional.of(restrictions).filter(it -> !it.equals(DEFAULT));
   }
 
   /** Returns this policy with another end of the pause. */
   public Policy withPause(Instant until) {
-    return new Policy(until, ha, drained, apart, handOver, activation);
+    return new Policy(until, ha, drained, apart, handOver, activation, home);
   }
 
   /** Returns this policy with another choice of high availability. */
   public Policy withHa(Optional<Boolean> choice) {
-    return new Policy(pausedUntil, choice, drained, apart, handOver, activation);
+    return new Policy(pausedUntil, choice, drained, apart, handOver, activation, home);
   }
 
   /**
    * Returns this policy with a drain begun or ended, and without the request of an earlier drain.
    */
   public Policy withDrained(boolean isDrained) {
-    return new Policy(pausedUntil, ha, isDrained, apart, handOver, Optional.empty());
+    return new Policy(pausedUntil, ha, isDrained, apart, handOver, Optional.empty(), home);
   }
 
   /** Returns this policy with another group of guests that are kept apart. */
   public Policy withAntiAffinityGroup(String group) {
-    return new Policy(pausedUntil, ha, drained, group, handOver, activation);
+    return new Policy(pausedUntil, ha, drained, group, handOver, activation, home);
   }
 
   /** Returns this policy with a cold move begun or ended. */
   public Policy withHandOver(Optional<HandOver> move) {
-    return new Policy(pausedUntil, ha, drained, apart, move, activation);
+    return new Policy(pausedUntil, ha, drained, apart, move, activation, home);
   }
 
   /** Returns this policy with a request for an activation made or withdrawn. */
   public Policy withActivation(Optional<Activation> request) {
-    return new Policy(pausedUntil, ha, drained, apart, handOver, request);
+    return new Policy(pausedUntil, ha, drained, apart, handOver, request, home);
+  }
+
+  /** Returns this policy with another home. */
+  public Policy withHome(Home.Assignment next) {
+    return new Policy(pausedUntil, ha, drained, apart, handOver, activation, Optional.of(next));
   }
 
   Fields fields() {
     Fields fields =
         new Fields().put("until", pausedUntil).put("drained", drained).put("apart", apart);
     ha.ifPresent(choice -> fields.put("ha", choice));
+    home.ifPresent(it -> fields.put("home", it.host()).put("home_id", it.id()));
     activation.ifPresent(
         it ->
             fields.putItems(
@@ -182,6 +191,12 @@ public record Policy(
             request.text("target")));
   }
 
+  private static Optional<Home.Assignment> homeIn(Fields policy) throws DamagedRecordException {
+    return policy
+        .find("home_id", UUID::fromString)
+        .flatMap(id -> policy.find("home").map(host -> new Home.Assignment(host, id)));
+  }
+
   static Policy of(Fields fields) throws DamagedRecordException {
     return new Policy(
         fields.get("until", StoredTime::parse),
@@ -189,6 +204,7 @@ public record Policy(
         fields.find("drained", Boolean::parseBoolean).orElse(false),
         fields.find("apart").orElse(""),
         handOverIn(fields),
-        activationIn(fields));
+        activationIn(fields),
+        homeIn(fields));
   }
 }

@@ -11,6 +11,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.Leftovers;
 import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.ha.record.UnfitReason;
@@ -57,7 +58,7 @@ class DiskSuccessionTest {
                     List.of(),
                     false,
                     Optional.empty(),
-                    Optional.empty())
+                    Optional.empty(), Home.PRESENT_HOST)
                 .ended(End.ON_PURPOSE),
             GuestArchive.of(
                 Map.of(
@@ -176,7 +177,7 @@ class DiskSuccessionTest {
             List.of(),
             false,
             Optional.empty(),
-            Optional.empty());
+            Optional.empty(), Home.PRESENT_HOST);
     String pivoted = xml(1024, "system", "new");
     assertThat(
             refusal(new RecordWithArchive(copying, kept.archive()), pivoted, LATER).orElseThrow())
@@ -236,7 +237,7 @@ class DiskSuccessionTest {
         List.of(),
         false,
         Optional.empty(),
-        Optional.empty());
+        Optional.empty(), Home.PRESENT_HOST);
   }
 
   @Test

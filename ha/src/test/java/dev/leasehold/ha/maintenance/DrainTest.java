@@ -9,6 +9,7 @@ import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.Policy;
 import dev.leasehold.ha.record.SampleOffers;
@@ -413,6 +414,17 @@ class DrainTest implements Drain.DrainPort {
   }
 
   @Test
+  void aGuestGoesToItsHomeIfThatHasRoom() throws IOException {
+    for (String name : List.of("a", "b")) {
+      runs(name, 40);
+      policies.put(
+          SampleRecords.uuid(name).toString(),
+          Policy.DEFAULT.withHome(new Home.Assignment("kvm3", SampleRecords.uuid("id"))));
+    }
+    assertThat(foretold(false)).containsExactly("a migrated to kvm3", "b migrated to kvm2");
+  }
+
+  @Test
   void aRetirementFindsOnlyTheMachinesOfThatNameThatDoNotLive() {
     List<Offer> offers = facts().orElseThrow().offers();
     List<GuestRecord> guests =
@@ -496,7 +508,7 @@ class DrainTest implements Drain.DrainPort {
             false,
             GuestRecord.End.NONE);
     return new GuestRecord(
-        guest.guest(), run, guest.leases(), List.of(), false, Optional.empty(), Optional.empty());
+        guest.guest(), run, guest.leases(), List.of(), false, Optional.empty(), Optional.empty(), Home.PRESENT_HOST);
   }
 
   @Override

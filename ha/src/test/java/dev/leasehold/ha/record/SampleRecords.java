@@ -46,7 +46,7 @@ public final class SampleRecords {
         List.of(),
         false,
         Optional.empty(),
-        Optional.empty());
+        Optional.empty(), Home.PRESENT_HOST);
   }
 
   /** The same guest on the host kvmN. */
@@ -64,7 +64,7 @@ public final class SampleRecords {
             false,
             GuestRecord.End.NONE);
     return new GuestRecord(
-        guest.guest(), run, guest.leases(), List.of(), false, Optional.empty(), Optional.empty());
+        guest.guest(), run, guest.leases(), List.of(), false, Optional.empty(), Optional.empty(), Home.PRESENT_HOST);
   }
 
   /** Guest web, with these disks. */
@@ -92,7 +92,7 @@ public final class SampleRecords {
         List.of(),
         false,
         Optional.empty(),
-        Optional.empty());
+        Optional.empty(), Home.PRESENT_HOST);
   }
 
   public static GuestRecord of(String name) {

@@ -336,6 +336,7 @@ public final class HostStatus {
     return guest.state() == Report.Guest.State.RUNNING
         && guest.isProtected()
         && guest.ha() != Report.Guest.Ha.BLOCKED
+        && !guest.isAway()
         && guest.cause().isEmpty();
   }
 }

@@ -25,6 +25,7 @@ import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecord.Run;
 import dev.leasehold.ha.record.GuestRecord.Traits;
 import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.lease.HoldMode;
@@ -185,7 +186,7 @@ public final class OtherHosts {
         List.of(),
         false,
         Optional.empty(),
-        Optional.empty());
+        Optional.empty(), Home.PRESENT_HOST);
   }
 
   private void offerForEver() throws IOException, InterruptedException {

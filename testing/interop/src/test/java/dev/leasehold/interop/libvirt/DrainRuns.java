@@ -79,6 +79,7 @@ class DrainRuns {
 
           assertThat(foretold(lab, "a").failed().output())
               .contains("guest web migrated to labb", "guest diskless migrated to labb")
+              .contains("run on labb: leasehold migrate diskless laba")
               .contains("guest snap stays: libvirt does not migrate a guest that has snapshots")
               .contains("Host laba is NOT empty: it still has snap, uefi.");
           lab.awaitEvent("a", "host_drained");
@@ -108,11 +109,20 @@ class DrainRuns {
           lab.keepPage("b", "drained");
           assertThat(drain(lab, "b", "--dry-run").failed().output())
               .contains("guest web would stay: no other host is available");
-          drain(lab, "a", "--end").succeeded();
+          assertThat(lab.leasehold("b", "home", "web").failed().output())
+              .contains("guest web stays on labb: its home laba is ");
+          assertThat(drain(lab, "a", "--end").succeeded().output())
+              .contains("Away from laba: brief, snap, uefi, web.", "leasehold home --host laba");
           lab.awaitEnd("a", "host_drained");
           await("laba takes guests", () -> drain(lab, "b", "--dry-run", "--cold").code() == 0);
           await("the drain has ended", () -> !status(lab, "b").contains("is drained"));
           assertThat(running(lab, "a")).isEmpty();
+
+          lab.leasehold("b", "home", "snap", "uefi", "--set", "labb").succeeded();
+          await("two are away", () -> status(lab, "b").contains("away from laba: brief, web"));
+          lab.leasehold("b", "home").succeeded();
+          assertThat(running(lab, "a")).containsExactly("brief", "web");
+          await("all are at home", () -> !status(lab, "b").contains("away from"));
         });
   }
 

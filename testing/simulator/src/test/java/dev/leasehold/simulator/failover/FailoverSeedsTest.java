@@ -32,14 +32,16 @@ class FailoverSeedsTest {
       assertThat(counts)
           .as("the seeds reach what they are meant to test")
           .containsKeys(
-              "restart after a loss at home",
+              "restart after a loss on its host",
               "restart after a loss elsewhere",
-              "restart after CRASHED at home",
+              "restart after CRASHED on its host",
               "restart after CRASHED elsewhere",
-              "restart after HOST_SHUTDOWN at home",
+              "restart after HOST_SHUTDOWN on its host",
               "restart after HOST_SHUTDOWN elsewhere",
               "stop on purpose",
               "migration",
+              "home: follows a person",
+              "home: stays",
               "forget",
               "leftover: removed",
               "lease file: put back",
@@ -56,7 +58,7 @@ class FailoverSeedsTest {
   @Test
   void guestsStartAndFailOverWhileTheStorageIsSlow() {
     assertThat(play(-SLOW_SEEDS, SLOW_SEEDS))
-        .containsKeys("restart after a loss elsewhere", "restart after CRASHED at home");
+        .containsKeys("restart after a loss elsewhere", "restart after CRASHED on its host");
   }
 
   @Test

@@ -206,7 +206,7 @@ final class Qemu {
   /** Words for the statistics, if the guest is restarted on a host after this process. */
   String kindOfRestartOn(FailoverHost next) {
     return (end == End.NONE ? "after a loss" : "after " + end)
-        + (next.equals(host) ? " at home" : " elsewhere");
+        + (next.equals(host) ? " on its host" : " elsewhere");
   }
 
   @Override

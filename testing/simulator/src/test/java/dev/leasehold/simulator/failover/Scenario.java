@@ -7,9 +7,11 @@ import dev.leasehold.ha.control.GuestReason;
 import dev.leasehold.ha.control.GuestScheduler;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
+import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.Run;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.Policy;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Timing;
@@ -139,6 +141,7 @@ public final class Scenario implements World.Driver {
       case "guest" -> addGuest(rest);
       case "wait" -> world.pass(Long.parseLong(rest.getFirst()) * World.SECOND);
       case "defined" -> rest.forEach(this::listDefinitions);
+      case "home" -> rest.forEach(this::showHome);
       case "check" -> check(rest);
       case "storage" ->
           world
@@ -273,6 +276,13 @@ public final class Scenario implements World.Driver {
   private void awaitGuests(long seconds) {
     world.awaitProgress(Duration.ofSeconds(seconds), guest -> guest.running().isEmpty());
     heard.clear();
+  }
+
+  private void showHome(String name) {
+    GuestRecord record = definition(name).guest().stored().orElseThrow();
+    heard.add(
+        "%s is on %s, and its home is %s"
+            .formatted(name, record.run().host(), world.records().homeOf(record)));
   }
 
   private void listDefinitions(String name) {
@@ -435,6 +445,11 @@ public final class Scenario implements World.Driver {
     } else if (command.equals("drain")) {
       records.change(host.machine(), it -> it.withDrained(!operands.contains("--end")));
       guest.ifPresent(it -> announceColdMove(it, operands.getLast()));
+    } else if (command.equals("home")) {
+      UUID id = new UUID(0, world.scheduler().now());
+      records.change(subject, it -> it.withHome(new Home.Assignment(operands.getLast(), id)));
+    } else if (command.equals("migrate") && operands.contains("--cold")) {
+      announceColdMove(guest.orElseThrow(), operands.getLast());
     } else if (command.equals("migrate")) {
       fetch(guest.orElseThrow(), host);
     } else if (command.equals("run")) {
@@ -462,11 +477,19 @@ public final class Scenario implements World.Driver {
     }
     Definition.Local local = host.files().find(guest.uuid(), guest.toString()).orElseThrow();
     guest.isTakenFrom(kept.record());
+    Home home;
+    try {
+      home =
+          Home.next(
+              kept.record(), host.machine(), host.toString(), false, world.records()::policiesOfMove);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
     world
         .records()
         .put(
             new RecordWithArchive(
-                kept.record().fetchedBy(host.machine(), host.toString(), local), kept.archive()));
+                kept.record().fetchedBy(host.machine(), host.toString(), local, home), kept.archive()));
   }
 
   /** Does what {@code drain --cold} does before it shuts a guest down. */

@@ -9,6 +9,7 @@ import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.Policy;
 import dev.leasehold.ha.record.Verdicts;
@@ -79,9 +80,21 @@ final class SharedRecords implements GuestRecords {
       damaged.add(guest);
     }
 
+    Policy policy(String what) {
+      return policies.getOrDefault(what, Policy.DEFAULT);
+    }
+
+    Home.MovePolicies policiesOfMove(GuestRecord before) {
+      return new Home.MovePolicies(policy(before.uuid().toString()), policy(before.run().machine()));
+    }
+
+    String homeOf(GuestRecord record) {
+      return Home.nameOf(record, policy(record.uuid().toString()));
+    }
+
     /** Changes a policy, as a command does. */
     void change(String what, UnaryOperator<Policy> change) {
-      policies.put(what, change.apply(policies.getOrDefault(what, Policy.DEFAULT)));
+      policies.put(what, change.apply(policy(what)));
     }
 
     /** Whether a write has ever replaced a record of the guest that its writer had not seen. */
@@ -213,6 +226,7 @@ final class SharedRecords implements GuestRecords {
       throw new IOException("the storage has failed");
     }
     Optional<GuestRecord> read = seen.getOrDefault(record.uuid(), Optional.empty());
+    guest.checkHome(read, record);
     long delay = world.driver().delayOfWrite(host, guest);
     if (delay > 0) {
       world.scheduler().waitUntil(world.scheduler().now() + delay);
@@ -264,7 +278,13 @@ final class SharedRecords implements GuestRecords {
 
   @Override
   public Policy policy(String what) throws IOException {
-    return callWithKey(() -> content.policies.getOrDefault(what, Policy.DEFAULT));
+    return callWithKey(() -> content.policy(what));
+  }
+
+  /** Takes no time. The delay of the write that follows stands for these reads, too. */
+  @Override
+  public Home.MovePolicies policiesOfMove(GuestRecord before) {
+    return content.policiesOfMove(before);
   }
 
   @Override

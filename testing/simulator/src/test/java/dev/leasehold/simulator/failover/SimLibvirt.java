@@ -227,6 +227,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     world.driver().ambush(source.host(), guest);
     try {
       Qemu qemu = create(source.definition(), Qemu.Phase.ARRIVING);
+      qemu.guest().getsProcess(qemu, Vm.Start.MIGRATION);
       run(
           qemu,
           () -> {
@@ -310,6 +311,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
   private void start(SimDefinition definition, Vm.Start how) throws IOException, LeaseException {
     Qemu qemu = create(definition, Qemu.Phase.STARTING);
+    qemu.guest().getsProcess(qemu, how);
     Guest guest = qemu.named();
     boolean isChosen = host.files().firmwareChoice(guest.uuid()).isPresent();
     run(

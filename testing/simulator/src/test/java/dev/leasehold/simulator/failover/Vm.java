@@ -9,6 +9,7 @@ import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.Home;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -19,6 +20,7 @@ import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -45,6 +47,8 @@ import java.util.stream.Collectors;
  *       or tried, and never where the guest runs.
  *   <li>{@code leftover}: a host that has lost a guest in a failover does not keep its unchanged
  *       definition.
+ *   <li>{@code wrong-home}: a record changes the guest's home exactly if a person has moved the
+ *       guest off a host that is not drained.
  * </ul>
  */
 final class Vm {
@@ -146,6 +150,9 @@ final class Vm {
 
   /** The definition that each host was left with in a failover. */
   private final Map<FailoverHost, HostFiles.Defined> leftovers = new HashMap<>();
+
+  /** Who has asked for each process that no daemon has begun to record. */
+  private final Map<Qemu, Start> unrecorded = new LinkedHashMap<>();
 
   private final Set<Qemu> namedAsWriter = new HashSet<>();
 
@@ -323,6 +330,46 @@ final class Vm {
       return isLastRecorded || Integer.valueOf(found).equals(recordedAtStart.get(kind));
     }
     return isLastRecorded && ((isNewestRemoved && !isRescued) || isTraceless);
+  }
+
+  // ---- the home ----
+
+  void getsProcess(Qemu qemu, Start how) {
+    unrecorded.put(qemu, how);
+  }
+
+  /** A daemon that has read one record of the guest is about to write the next. */
+  void checkHome(Optional<GuestRecord> read, GuestRecord next) {
+    Optional<Start> how =
+        unrecorded.keySet().stream().filter(it -> it.isOf(next)).findAny().map(unrecorded::remove);
+    if (read.filter(it -> !it.isForgotten() && (how.isPresent() || it.isSameRun(next))).isEmpty()
+        || next.isForgotten()) {
+      return;
+    }
+    GuestRecord before = read.orElseThrow();
+    String host = next.run().host();
+    Home.MovePolicies policies = world.records().policiesOfMove(before);
+    // A start by hand that overtakes a restart on the same host completes that failover.
+    boolean isByPerson =
+        how.equals(Optional.of(Start.RESTART))
+                || before.starter().equals(Optional.of(next.run().member()))
+            ? before.run().end() == End.DRAINED
+                && policies.ofGuest().handOver().filter(it -> it.target().equals(host)).isPresent()
+            : how.isPresent();
+    boolean hasMoved = !before.run().host().equals(host);
+    boolean changes = hasMoved && isByPerson && !policies.ofSource().drained();
+    String expected = changes ? host : world.records().homeOf(before);
+    String found = world.records().homeOf(next);
+    if (!found.equals(expected)) {
+      world
+          .scheduler()
+          .fail(
+              "wrong-home",
+              "%s on %s after %s has the home %s, not %s".formatted(name, host, how, found, expected));
+    }
+    if (hasMoved) {
+      world.count(changes ? "home: follows a person" : "home: stays");
+    }
   }
 
   // ---- runs ----

@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Subcommand;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.placement.Homes;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.Home;
+import dev.leasehold.ondisk.ShellWord;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code leasehold home}: sends guests to their homes, or gives a guest another home. */
+@Command(
+    name = "home",
+    header = "send guests back to their hosts after a drain or a failover",
+    description =
+        """
+        A guest's home is the host where you last put it, by a start or a migration,
+        or that you have named with --set. A drain and a failover do not change it,
+        and no guest goes home by itself.
+
+        This moves each GUEST, or else all guests that are away, as "leasehold
+        migrate" does. Run it on any host. The exit code is 1 if a guest stays away.
+        Needs root and a cluster with HA.
+        """,
+    footer =
+        """
+          leasehold home
+              Sends all guests home.
+          leasehold home web1 --set kvm2
+              Makes kvm2 the home of web1, and moves nothing.
+        """)
+public final class HomeCommand extends Subcommand {
+
+  @Option(names = "--dry-run", description = "Show what would happen, and change nothing.")
+  boolean dryRun;
+
+  @Option(
+      names = "--cold",
+      description = "Shut down each guest that cannot migrate, and start it at its home.")
+  boolean cold;
+
+  @Option(
+      names = "--host",
+      paramLabel = "HOST",
+      description = "Move only the guests whose home is this host.")
+  Optional<String> onlyHome = Optional.empty();
+
+  @Option(
+      names = "--set",
+      paramLabel = "HOST",
+      description = "Make this host the home of each GUEST, and move nothing.")
+  Optional<String> newHome = Optional.empty();
+
+  @Parameters(arity = "0..*", paramLabel = "GUEST")
+  List<String> names = new ArrayList<>();
+
+  @Override
+  public int run(Terminal terminal) throws Failure {
+    if (newHome.isPresent() && (names.isEmpty() || dryRun || cold || onlyHome.isPresent())) {
+      throw new UsageException("--set needs a GUEST, and takes no other option");
+    }
+    if (onlyHome.isPresent() && !names.isEmpty()) {
+      throw new UsageException("give either GUEST or --host");
+    }
+    return DrainSite.run(terminal, host -> execute(host, terminal));
+  }
+
+  private int execute(DrainSite host, Terminal terminal) throws IOException, Failure {
+    if (host.store().isEmpty()) {
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          "HA is not set up, so guests have no homes\n"
+              + "Run this on a guest's host: leasehold migrate GUEST HOST");
+    }
+    FailoverFacts facts = host.facts().orElseThrow();
+    Homes homes = new Homes(facts);
+    List<GuestRecord> guests = new ArrayList<>();
+    for (String name : names) {
+      guests.add(recordOf(name, facts));
+    }
+    if (newHome.isPresent()) {
+      String home = known(newHome.get(), homes);
+      for (GuestRecord guest : guests) {
+        assign(host, guest, home);
+      }
+      host.awaitEffect();
+      return ExitCode.OK.number();
+    }
+    if (names.isEmpty()) {
+      guests.addAll(
+          onlyHome.isPresent() ? homes.awayFrom(known(onlyHome.get(), homes)) : homes.away());
+    }
+    if (guests.isEmpty()) {
+      host.printLine("No guest is away from %s.".formatted(onlyHome.orElse("home")));
+    }
+    return send(guests, new Relocation(host, cold, dryRun), terminal);
+  }
+
+  private static GuestRecord recordOf(String name, FailoverFacts facts) throws Failure {
+    List<GuestRecord> found =
+        facts.records().stream().filter(it -> it.isListed() && it.matchesName(name)).toList();
+    if (found.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "guest %s has no record, and so no home\n\"leasehold guests\" shows those that are known."
+              .formatted(Printable.line(name)));
+    }
+    return GuestsCommand.one(Optional.of(name), found);
+  }
+
+  private static String known(String name, Homes homes) throws Failure {
+    return homes
+        .hostCalled(name)
+        .orElseThrow(
+            () ->
+                new Failure(
+                    ExitCode.NO_INPUT,
+                    "the cluster has no host %s with HA\n\"leasehold status\" shows the hosts."
+                        .formatted(Printable.line(name))));
+  }
+
+  /** Writes a home into a guest's policy. */
+  static void assign(DrainSite host, GuestRecord guest, String home) throws IOException {
+    Home.Assignment assignment = new Home.Assignment(home, UUID.randomUUID());
+    host.store().orElseThrow().change(guest.uuid().toString(), it -> it.withHome(assignment));
+    host.printLine("The home of guest %s is now %s.".formatted(guest.guest().name(), home));
+  }
+
+  /** Sends guests home one after the other, and returns the command's exit code. */
+  static int send(List<GuestRecord> guests, Relocation relocation, Terminal terminal)
+      throws IOException {
+    DrainSite host = relocation.host();
+    List<String> staying = new ArrayList<>();
+    for (GuestRecord guest : guests) {
+      boolean isHome = false;
+      try {
+        isHome = !host.isInterrupted() && sendOne(guest.uuid(), relocation);
+      } catch (Failure e) {
+        terminal.printError(String.valueOf(e.getMessage()));
+      }
+      if (!isHome) {
+        staying.add(guest.guest().name());
+      }
+    }
+    if (!relocation.isDryRun()) {
+      host.awaitEffect();
+      if (!staying.isEmpty()) {
+        host.printLine("Not at home: %s.".formatted(String.join(", ", staying)));
+      }
+    }
+    return host.exitCode(staying);
+  }
+
+  /** Returns false if the guest stays away. Earlier moves took time, so the facts are read anew. */
+  private static boolean sendOne(UUID uuid, Relocation relocation) throws IOException, Failure {
+    DrainSite host = relocation.host();
+    FailoverFacts facts = host.facts().orElseThrow();
+    Homes homes = new Homes(facts);
+    GuestRecord guest = recordOf(uuid.toString(), facts);
+    String name = guest.guest().name();
+    Optional<String> home = homes.of(guest);
+    if (home.isPresent() && !homes.isAway(guest)) {
+      host.printLine("guest %s is at home on %s".formatted(name, home.get()));
+      return true;
+    }
+    Optional<String> obstacle =
+        home.isPresent()
+            ? homes.obstacleOn(home.get(), host.machine().id())
+            : Optional.of(
+                "its home was retired; to name another: leasehold home %s --set HOST"
+                    .formatted(ShellWord.of(name)));
+    if (obstacle.isPresent()) {
+      host.printLine("guest %s stays on %s: %s".formatted(name, guest.run().host(), obstacle.get()));
+      return false;
+    }
+    return relocation.move(uuid.toString(), home) == ExitCode.OK.number();
+  }
+}
