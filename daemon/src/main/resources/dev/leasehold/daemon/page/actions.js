@@ -27,7 +27,7 @@ function move({ title, label, body, verb, options = [], operands = () => [] }) {
 export function migrate(guest, hosts) {
   const free = host => Math.max(0, host.memory_mib - host.used_mib);
   const target = el("select", { name: "target" }, hosts.toSorted((a, b) => free(b) - free(a))
-    .map(host => el("option", { value: host.name }, `${host.name} (${gib(free(host))} free)`)));
+    .map(host => el("option", { value: host.name }, host.name, host.memory_mib && ` (${gib(free(host))} free)`)));
   move({
     title: `Migrate ${guest.name}`,
     label: "Migrate",

@@ -85,7 +85,7 @@ class Job {
     await run("systemd-run", "--quiet", "--remain-after-exit", `--unit=${this.unit}`,
       `--description=${title.replace(/[^\p{L}\p{N} ._-]/gu, "?").slice(0, 200)}`,
       `--property=StandardOutput=truncate:${this.log}`, "--property=KillMode=mixed",
-      "--setenv=LC_ALL=C.UTF-8", "--", ...argv);
+      "--property=TimeoutStopSec=20min", "--setenv=LC_ALL=C.UTF-8", "--", ...argv);
     await this.#attempt();
   }
 

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Execution(ExecutionMode.CONCURRENT) // mostly waits
 class StatusPageTest {
   private static final String TEXT = "document.body.innerText";
-  private static final String FIRST = text("verdict");
+  private static final String FIRST = text("summary");
   private static final String GUESTS = text("guests");
   private static final String HOSTS = text("hosts");
 
@@ -42,7 +42,7 @@ class StatusPageTest {
 
   /** What is read there, in one line. */
   private static String text(String id) {
-    return "document.getElementById('" + id + "').innerText.split(/[^!-~]+/).join(' ')";
+    return "document.getElementById('" + id + "').innerText.split(/[^!-~]+/).join(' ').trim()";
   }
 
   /** Replaces the test's directory in the page's text, because the manual shows these pictures. */
@@ -112,16 +112,21 @@ class StatusPageTest {
   void saysFirstThatAnotherHostIsUnresponsiveOrDead() throws Exception {
     // All is well: guests, hosts, what happened, and the storage at the end.
     browser.until(TEXT, "app.qcow2"); // the leases of others are looked at one by one
-    browser.until(HOSTS, "kvm2.example alive 2 1.2.4 yes 2.0 GiB 5 s kvm3.example alive 1 5 s");
+    browser.until(
+        HOSTS,
+        "kvm2.example alive 2.0 GiB free for guests 2 guests mail web3 version 1.2.4 watchdog io"
+            + " timeout 5 s kvm3.example alive 1 guest app io timeout 5 s");
     assertThat(browser.value(FIRST)).isEqualTo("Protected guests db2 and web1");
     browser.until(
-        GUESTS, "web3 runs kvm2.example /srv/images/web3.qcow2 /srv/iso/debian.iso shared");
+        GUESTS, "web3 running kvm2.example /srv/images/web3.qcow2 /srv/iso/debian.iso (shared)");
     assertThat(browser.value("[...document.querySelectorAll('h2')].map(e => e.innerText)"))
-        .endsWith(",Guests,Hosts,Last events,How fast the storage answers");
+        .endsWith(",Hosts,Guests,History,Storage latency");
+    assertThat(browser.value("document.querySelectorAll('a, .actions, [role=switch]').length"))
+        .isEqualTo("0");
     assertThat(browser.value(TEXT)).containsPattern("At most [0-9.]+ m?s in the last hour, of 5 s");
     assertThat(brightness()).isGreaterThan(200);
     host(1).guest("new", "/srv/images/new.qcow2");
-    browser.until(GUESTS, "new runs kvm1.example");
+    browser.until(GUESTS, "new running kvm1.example");
 
     // One host has lost its storage.
     host(3).freeze(true);
@@ -130,7 +135,7 @@ class StatusPageTest {
         .containsPattern("^Protected, but host kvm3.example is unresponsive since " + CLOCK)
         .containsPattern("the disks of guest app are free at " + CLOCK);
     browser.until(FIRST, "host kvm3.example is dead");
-    assertThat(browser.value("document.querySelector('#verdict .do').innerText"))
+    assertThat(browser.value("document.querySelector('#verdict .remedy').innerText"))
         .endsWith("start it on another host");
     assertThat(browser.value(GUESTS)).startsWith("Guest State Host Disks app host dead");
     assertThat(metrics())
@@ -151,7 +156,7 @@ class StatusPageTest {
             "(the storage has not answered|no renewal has succeeded) for [0-9]+ s; guests db2 and"
                 + " web1 are")
         .contains("check the storage now");
-    browser.until("document.getElementById('verdict').style.color", "bad"); // half of the time
+    browser.until("document.getElementById('summary').className", "bad"); // half of the time
     shoot("status-light.png", 1100, false);
     browser.until(FIRST, "LOST since");
     browser.until(GUESTS, "web1 stopped at ");
