@@ -73,6 +73,7 @@ module Leasehold =
 
   let own_numbers = numbers | /grace_period|watchdog_fire_timeout|min_hosts|restart_reserve/
                   | /outage_tolerance|isolation_tolerance|reboot_wait/
+                  | /restart_wait|memory_overcommit/
   let own_texts   = texts
                   | /watchdog_device|host_name|sanlock_socket|virtlockd_socket/
                   | /libvirt_uri|fence_command|fence_hosts|notify_command/

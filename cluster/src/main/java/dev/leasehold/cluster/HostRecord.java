@@ -246,7 +246,7 @@ public record HostRecord(
     return PREFIX + hostId;
   }
 
-  /** This record without the host's free memory, which changes all the time. */
+  /** This record without the host's room for guests, which changes with each start. */
   HostRecord withoutRoom() {
     return new HostRecord(
         member,

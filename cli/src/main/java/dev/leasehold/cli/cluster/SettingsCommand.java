@@ -64,10 +64,11 @@ import picocli.CommandLine.Parameters;
     description =
         """
         The settings io_timeout, watchdog_fire_timeout, lease_identity,
-        restart_guests, reboot_wait, outage_tolerance, isolation_tolerance and
-        restart_first must be the same on all hosts. They are kept once, in the
-        lease store, and override each host's leasehold.conf. Without
-        operands, the command shows them, and the values that each host has in effect.
+        restart_guests, reboot_wait, outage_tolerance, isolation_tolerance,
+        restart_first, restart_wait and memory_overcommit must be the same on all
+        hosts. They are kept once, in the lease store, and override each host's
+        leasehold.conf. Without operands, the command shows them, and the values
+        that each host has in effect.
 
         With KEY and VALUE it changes one; run that as root on one host. The value
         "unset" leaves the key to each host's file. Each host takes the new value by

@@ -143,7 +143,7 @@ record DemoLibvirt(DemoLibvirt.Starter starter)
   }
 
   @Override
-  public long freeMemory() {
+  public long installedMemory() {
     return 0;
   }
 

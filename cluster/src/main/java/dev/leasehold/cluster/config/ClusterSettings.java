@@ -44,7 +44,9 @@ public record ClusterSettings(
           Key.REBOOT_WAIT,
           Key.OUTAGE_TOLERANCE,
           Key.ISOLATION_TOLERANCE,
-          Key.RESTART_FIRST);
+          Key.RESTART_FIRST,
+          Key.RESTART_WAIT,
+          Key.MEMORY_OVERCOMMIT);
 
   /** The settings of a cluster that sets nothing. */
   public static final ClusterSettings NONE = new ClusterSettings(Map.of());
@@ -103,7 +105,9 @@ public record ClusterSettings(
             Key.REBOOT_WAIT, Long.toString(config.maintenance().rebootWait().toSeconds()),
             Key.OUTAGE_TOLERANCE, Long.toString(config.outages().tolerance().toSeconds()),
             Key.ISOLATION_TOLERANCE, Long.toString(config.outages().isolation().toSeconds()),
-            Key.RESTART_FIRST, String.join(" ", config.restarts().first())));
+            Key.RESTART_FIRST, String.join(" ", config.restarts().first()),
+            Key.RESTART_WAIT, Long.toString(config.restarts().groupWait().toSeconds()),
+            Key.MEMORY_OVERCOMMIT, Integer.toString(config.restarts().overcommit())));
   }
 
   /** Parses the fields of a record, except for its mutes: see {@link #withMutesOf}. */

@@ -125,7 +125,9 @@ final class ConfigValues {
     return new RestartPolicy(
         guests,
         tokens(Key.RESTART_FIRST),
+        Duration.ofSeconds(number(Key.RESTART_WAIT).orElse(0)),
         number(Key.RESTART_RESERVE).orElse(RestartPolicy.DEFAULT.reserve()),
+        number(Key.MEMORY_OVERCOMMIT).orElse(RestartPolicy.DEFAULT.overcommit()),
         isOwn && guests == RestartPolicy.Scope.NONE);
   }
 

@@ -2,6 +2,7 @@
 package dev.leasehold.cluster.config;
 
 import dev.leasehold.cluster.state.Records;
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.IntStream;
@@ -10,12 +11,25 @@ import java.util.stream.IntStream;
  * Which guests of a failed host are restarted by failover (docs/guide/high-availability.md).
  *
  * @param first names of the guests that are started before others; * stands for any text
- * @param reserve the free memory, in MiB, that is not given to guests of other hosts
+ * @param groupWait how long a group of {@code first} waits for the guest agents of the one before
+ * @param reserve the memory, in MiB, that a host keeps for itself
+ * @param overcommit how much of its other memory a host gives to guests, in percent
  * @param optsOut whether this host's own file says "none", which overrides the cluster's setting
  */
-public record RestartPolicy(Scope guests, List<String> first, int reserve, boolean optsOut) {
+public record RestartPolicy(
+    Scope guests,
+    List<String> first,
+    Duration groupWait,
+    int reserve,
+    int overcommit,
+    boolean optsOut) {
   /** The policy if no key is set. */
   public static final RestartPolicy DEFAULT = new RestartPolicy(Scope.NONE, List.of(), 1024, false);
+
+  /** Creates a policy without a wait between groups, and without overcommitment. */
+  public RestartPolicy(Scope guests, List<String> first, int reserve, boolean optsOut) {
+    this(guests, first, Duration.ZERO, reserve, 100, optsOut);
+  }
 
   /** The values of {@code restart_guests}. */
   public enum Scope {
@@ -48,7 +62,7 @@ public record RestartPolicy(Scope guests, List<String> first, int reserve, boole
   /** Like {@link #following(Records, String)}, for a copy that has been read. */
   public RestartPolicy following(ClusterSettings settings) {
     Scope set = Scope.of(settings.restartGuests().orElse("none"));
-    return !isOn() || set == Scope.NONE ? this : new RestartPolicy(set, first, reserve, optsOut);
+    return !isOn() || set == Scope.NONE ? this : new RestartPolicy(set, first, groupWait, reserve, overcommit, optsOut);
   }
 
   /** Whether failover is enabled on this host. */

@@ -219,6 +219,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
                 () -> closed),
             site);
     GuestScheduler scheduler = new GuestScheduler(ports);
+    cluster.countGuestsBy(scheduler::committedMemory);
     guests.onExit(scheduler.wakeSignal()::raise);
     controllers = Optional.of(new Controllers(scheduler, guests));
     context.manager().addListener(this);
@@ -235,7 +236,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
                     machine.id(),
                     libvirt.libvirt()));
     Optional<HostOffers> offers =
-        store.map(it -> new HostOffers(ports, it, config.fenceCommand().isPresent()));
+        store.map(it -> new HostOffers(ports, scheduler, it, config.fenceCommand().isPresent()));
     ClusterOverview shown = new ClusterOverview(context, ports, scheduler, outlook);
     overview = Optional.of(shown);
     if (hasHa) {

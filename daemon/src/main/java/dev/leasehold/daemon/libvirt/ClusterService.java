@@ -14,15 +14,16 @@ import dev.leasehold.daemon.outage.StorageSpace;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
 import dev.leasehold.daemon.witness.WitnessSocket;
-import dev.leasehold.ha.host.ThisMachine;
+import dev.leasehold.ha.host.HostInventory;
+import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.libvirt.leases.Log;
 import dev.leasehold.linux.Threads;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -43,6 +44,7 @@ public final class ClusterService implements Service {
   private final StorageSpace space;
   private final AtomicBoolean hasBegun = new AtomicBoolean();
   private final OtherWatchdogClients watchdogClients;
+  private volatile LongSupplier committedMemory = () -> 0;
   private volatile boolean closed;
 
   /**
@@ -67,8 +69,7 @@ public final class ClusterService implements Service {
             new HostFacts(
                 version,
                 context.watchdog().protects(),
-                ThisMachine.free(List.of(), context.clock().wallTime())
-                    - config.restarts().reserve(),
+                room(),
                 witnesses.addresses(),
                 unprotected.isConfirmed(),
                 unprotected.leasesNetworkDisks(),
@@ -88,6 +89,16 @@ public final class ClusterService implements Service {
     this.watchdogClients = OtherWatchdogClients.of(context);
     this.space = new StorageSpace(context, cluster, config.timing().renewalFail());
     this.outages = new OutageReporter(context, config, cluster, witnesses, watchdogClients, space);
+  }
+
+  private long room() {
+    long installed = new HostInventory().installedMemory();
+    return MemoryCapacity.of(config.restarts(), installed, committedMemory.getAsLong()).memory();
+  }
+
+  /** Sets what tells the declared memory of this host's guests, in MiB. It must not block. */
+  public void countGuestsBy(LongSupplier memory) {
+    committedMemory = memory;
   }
 
   /** Returns the cluster. */

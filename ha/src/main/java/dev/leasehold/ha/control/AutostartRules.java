@@ -5,6 +5,7 @@ import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
+import java.time.Instant;
 import java.util.Optional;
 
 /**
@@ -121,6 +122,12 @@ final class AutostartRules {
   private static Decision starts(GuestView view, Decision byRecord) {
     GuestView.Host host = view.host();
     Downtime downtime = Downtime.of(view, Optional.empty());
+    Optional<GuestView.Awaited> awaited = view.turn().awaited();
+    if (awaited.isPresent()) {
+      Instant until = host.timeOf(awaited.get().until());
+      return Decision.of(byRecord.state(), GuestReason.GROUP_NOT_READY, awaited.get().what(), until)
+          .during(downtime.notDueAt(host.nanos()));
+    }
     Decision due = Decision.of(byRecord.state(), GuestReason.AUTOSTART_DUE);
     if (view.turn().earlierGuest().isPresent()) {
       return due.during(downtime.notDueAt(host.nanos()));

@@ -179,6 +179,11 @@ final class GuestController {
     return record().map(it -> it.guest().memory()).orElse(0L);
   }
 
+  /** Returns the MiB that the guest takes on this host: it has a process, or is being started. */
+  long committedMemory() {
+    return process().map(GuestProcess::memory).orElseGet(() -> inProgress.isStart() ? memory() : 0);
+  }
+
   /** Whether this host is to start the guest at boot, or after an outage. */
   boolean isStartPending() {
     GuestNote note = note();
@@ -203,6 +208,10 @@ final class GuestController {
                     it.machine().equals(ports.settings().machine())
                         && !ports.cluster().member().equals(Optional.of(it.member())))
             .isPresent();
+  }
+
+  Optional<GuestProcess> process() {
+    return observed.process();
   }
 
   boolean hasProcess() {

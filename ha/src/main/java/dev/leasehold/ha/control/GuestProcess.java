@@ -54,6 +54,12 @@ public interface GuestProcess {
   /** Whether the guest is suspended or being saved, by a person or for a shutdown of the host. */
   boolean isSuspended();
 
+  /** Whether a guest agent has opened its channel, which shows that the guest has booted. */
+  boolean hasConnectedAgent();
+
+  /** Returns the guest's declared memory in MiB; 0 if it has huge pages. */
+  long memory();
+
   /** Whether the guest has UEFI variables or an emulated TPM. */
   boolean hasFirmware();
 

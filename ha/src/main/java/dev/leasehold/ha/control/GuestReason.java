@@ -45,6 +45,7 @@ public enum GuestReason {
   LEAVES_THIS_HOST(
       "it was stopped for the maintenance of this host, and another host is to start it"),
   EARLIER_GROUP("it waits for %s, because of restart_first or auto_start_delay"),
+  GROUP_NOT_READY("it waits for %s until %s, because of restart_wait"),
   QUEUED("it waits for its turn"),
   STARTING("it is being started on host %s"),
 
@@ -81,7 +82,7 @@ public enum GuestReason {
   FIRMWARE_UNSAVED(
       "host %s has its newest UEFI variables or TPM state, and has not recorded them yet; see"
           + " \"leasehold status\" there"),
-  NO_ROOM("it needs %s MiB, and this host has %s to spare; make room on a host"),
+  NO_ROOM("it needs %s MiB, and this host has %s to spare; make room on a host, or raise memory_overcommit"),
   OVERDUE("it has not started yet; see whether libvirt answers: virsh list");
 
   private final String sentence;

@@ -215,7 +215,7 @@ public final class GuestScheduler {
         due.add(guest);
       }
     }
-    queue.beginRound(due);
+    queue.beginRound(due, snapshot);
     for (GuestController guest : inOrder(due)) {
       try {
         guest.step(host, snapshot, definitions, queue);
@@ -412,6 +412,33 @@ public final class GuestScheduler {
   /** Whether a snapshot is recent enough to say something about other hosts. */
   public boolean isCurrent(ClusterSnapshot snapshot) {
     return cluster.isCurrent(snapshot);
+  }
+
+  /** Returns the declared memory of the guests that run or start on this host, in MiB. */
+  public long committedMemory() {
+    return controllers.values().stream().mapToLong(GuestController::committedMemory).sum();
+  }
+
+  /** Whether a guest is starting on this host, or is migrating to it. */
+  public boolean isAnyStarting() {
+    return controllers.values().stream()
+        .anyMatch(
+            it ->
+                it.inProgress().isStart()
+                    || it.process().filter(GuestProcess::isStarting).isPresent());
+  }
+
+  /** Returns the pids of the guests with a connected agent, if other hosts may wait for those. */
+  public List<Integer> connectedAgents() {
+    if (ports.settings().restarts().groupWait().isZero()) {
+      return List.of();
+    }
+    return controllers.values().stream()
+        .flatMap(it -> it.process().stream())
+        .filter(GuestProcess::hasConnectedAgent)
+        .map(it -> it.guest().pid())
+        .sorted()
+        .toList();
   }
 
   /** Returns the guests that have a record, with their states. */

@@ -131,6 +131,18 @@ public record GuestView(
   }
 
   /**
+   * A guest for which the later groups wait; see {@link RestartGroups}.
+   *
+   * @param until when they stop waiting, by the boot-time clock
+   */
+  public record Awaited(String guest, boolean runs, long until) {
+    /** Names what is awaited, for {@link GuestReason#GROUP_NOT_READY}. */
+    String what() {
+      return (runs ? "the guest agent of " : "the start of ") + guest;
+    }
+  }
+
+  /**
    * What the {@link StartQueue} says about the guest.
    *
    * @param room the memory in MiB that is left for the guest, after the starts that are under way
@@ -138,6 +150,7 @@ public record GuestView(
    * @param isOpen whether a further start may begin
    * @param earlierGuest a guest of an earlier group of {@code restart_first} that is yet to run, or
    *     the guest after whose start {@code auto_start_delay} has yet to pass
+   * @param awaited a guest of an earlier group whose {@code restart_wait} is not over
    * @param takesReservedRoom whether the guest would use memory that is kept for other guests
    * @param isPoorChoice whether this host has, or is to get, another guest of the same {@code
    *     --apart} group, has no carrier on the guest's network, or has a doubt
@@ -148,12 +161,13 @@ public record GuestView(
       boolean areStartsInProgress,
       boolean isOpen,
       Optional<String> earlierGuest,
+      Optional<Awaited> awaited,
       boolean takesReservedRoom,
       boolean isPoorChoice,
       boolean mayAskForFencing) {
 
     /** The turn of a guest that waits for no start. */
-    static final Turn NONE = new Turn(0, false, false, Optional.empty(), false, false, false);
+    static final Turn NONE = new Turn(0, false, false, Optional.empty(), Optional.empty(), false, false, false);
   }
 
   /**

@@ -66,8 +66,8 @@ public interface LocalProcesses {
   /** Whether this host is being shut down or rebooted. */
   boolean isHostShuttingDown();
 
-  /** Returns the free memory in MiB, less what recently started guests will still allocate. */
-  long freeMemory();
+  /** Returns this host's memory outside its pools of huge pages, in MiB. */
+  long installedMemory();
 
   /** Kills a process, and does not wait for its exit. */
   void kill(Guest guest);

@@ -9,6 +9,7 @@ import static dev.leasehold.ha.control.GuestReason.EARLIER_GROUP;
 import static dev.leasehold.ha.control.GuestReason.EXAMINING;
 import static dev.leasehold.ha.control.GuestReason.FAILOVER_PAUSED;
 import static dev.leasehold.ha.control.GuestReason.FIRMWARE_UNSAVED;
+import static dev.leasehold.ha.control.GuestReason.GROUP_NOT_READY;
 import static dev.leasehold.ha.control.GuestReason.HOST_DRAINED;
 import static dev.leasehold.ha.control.GuestReason.HOST_SHUT_DOWN;
 import static dev.leasehold.ha.control.GuestReason.HOST_UNFIT;
@@ -509,6 +510,12 @@ final class RestartRules {
 
   /** Starts a guest that nothing holds back, once its turn has come. */
   private Decision inTurn(Examination found, Action start) {
+    // A drain would give up a cold move that waits. A guest whose start has failed has waited.
+    Optional<GuestView.Awaited> awaited =
+        view.turn().awaited().filter(_ -> record.run().end() != End.DRAINED);
+    if (awaited.isPresent() && view.progress().attempts().failure().isEmpty()) {
+      return notDue(GROUP_NOT_READY, awaited.get().what(), host.timeOf(awaited.get().until()));
+    }
     Optional<String> earlier = view.turn().earlierGuest();
     if (earlier.isPresent()) {
       return notDue(EARLIER_GROUP, earlier.get());

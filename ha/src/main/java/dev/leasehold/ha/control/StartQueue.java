@@ -6,6 +6,7 @@ import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.FailoverPlan;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.lease.Member;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -35,18 +36,15 @@ final class StartQueue {
   /** How long a guest holds up the later groups of {@code restart_first} if it does not start. */
   private static final Duration GROUP_TIME = Duration.ofSeconds(60);
 
-  /**
-   * How often the free memory is read while no start is under way, and how often the fencing of a
-   * host is asked for.
-   */
+  /** How often the fencing of a host is asked for. */
   private static final Duration ROUTINE = Duration.ofSeconds(3);
 
   private final Ports ports;
   private final Collection<GuestController> all;
+  private final RestartGroups groups;
   private final Map<Member, Long> fencingAskedAt = new HashMap<>();
 
   private Optional<Plan> plan = Optional.empty();
-  private Optional<Memory> memory = Optional.empty();
   private Optional<Start> lastStart = Optional.empty();
 
   // The following fields describe the present round.
@@ -56,11 +54,12 @@ final class StartQueue {
   private Optional<GuestController> firstPending = Optional.empty();
   private boolean isRoomAwaited;
 
+  /** The MiB that are left; empty until a guest asks for its turn. */
+  private Optional<Long> left = Optional.empty();
+
   private record Plan(MembershipView hosts, FailoverPlan placement) {}
 
   private record Start(String guest, long endedAt) {}
-
-  private record Memory(long free, long readAt) {}
 
   /**
    * Creates the queue of a host.
@@ -70,6 +69,7 @@ final class StartQueue {
   StartQueue(Ports ports, Collection<GuestController> all) {
     this.ports = ports;
     this.all = all;
+    this.groups = new RestartGroups(ports);
   }
 
   /**
@@ -78,8 +78,9 @@ final class StartQueue {
    * @param due the controllers that decide in this round, which must include those of all guests
    *     that wait for a start
    */
-  void beginRound(List<GuestController> due) {
-    boolean hadStarts = !starting.isEmpty();
+  void beginRound(List<GuestController> due, Optional<ClusterSnapshot> cluster) {
+    groups.update(all, cluster);
+    left = Optional.empty();
     starting.stream()
         .filter(GuestController::hasProcess)
         .forEach(it -> lastStart = Optional.of(new Start(it.name(), ports.nanos())));
@@ -102,7 +103,6 @@ final class StartQueue {
               });
     }
     long now = ports.nanos();
-    memory = memory.filter(it -> !hadStarts && now - it.readAt() < ROUTINE.toNanos());
     fencingAskedAt.values().removeIf(at -> now - at >= ROUTINE.toNanos());
     plan = plan.filter(_ -> !waiting.isEmpty());
     plan.ifPresent(it -> it.placement().retain(waiting));
@@ -127,7 +127,8 @@ final class StartQueue {
     if (!seemsLost && overdue.isEmpty() && !guest.isStartPending()) {
       return GuestView.Turn.NONE;
     }
-    long room = freeMemory() - starting.stream().mapToLong(GuestController::memory).sum();
+    long room = left.orElseGet(this::room);
+    left = Optional.of(room);
     Optional<FailoverPlan> placement =
         record
             .filter(_ -> seemsLost && waiting.contains(guest.uuid()))
@@ -143,6 +144,7 @@ final class StartQueue {
             .filter(it -> it.rank() < guest.rank())
             .map(GuestController::name)
             .or(() -> delayedBy(guest)),
+        groups.awaitedBy(guest.rank()),
         placement.filter(it -> it.takesReservedRoom(record.orElseThrow(), room, waits)).isPresent(),
         placement
             .filter(
@@ -163,6 +165,10 @@ final class StartQueue {
     if (hasBegun && decision.action().isStart()) {
       starting.add(guest);
       passed.add(guest.uuid());
+      left = left.map(it -> it - guest.memory());
+    }
+    if (decision.reason() == GuestReason.GROUP_NOT_READY) {
+      groups.holdsUp();
     }
     if (hasBegun && decision.action() == Action.FENCE) {
       RecordedLeases.overdueOwner(view.record().orElseThrow(), view.hosts().orElseThrow())
@@ -209,15 +215,10 @@ final class StartQueue {
                     .map(Start::guest));
   }
 
-  private long freeMemory() {
-    if (memory.isEmpty()) {
-      memory =
-          Optional.of(
-              new Memory(
-                  ports.processes().freeMemory() - ports.settings().restarts().reserve(),
-                  ports.nanos()));
-    }
-    return memory.orElseThrow().free();
+  private long room() {
+    long committed = all.stream().mapToLong(GuestController::committedMemory).sum();
+    long installed = ports.processes().installedMemory();
+    return MemoryCapacity.of(ports.settings().restarts(), installed, committed).memory();
   }
 
   private Stream<GuestRecord> records() {

@@ -305,6 +305,11 @@ public final class HostInventory {
         });
   }
 
+  /** Returns this host's memory outside its pools of huge pages, in MiB. */
+  public long installedMemory() {
+    return (number("proc/meminfo", "MemTotal:") - number("proc/meminfo", "Hugetlb:")) / 1024;
+  }
+
   /** Returns the free huge pages of each size. */
   public List<HugePages> freeHugePages() {
     String directory = "sys/kernel/mm/hugepages/";

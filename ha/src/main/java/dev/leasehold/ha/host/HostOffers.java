@@ -2,6 +2,7 @@
 package dev.leasehold.ha.host;
 
 import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.ha.control.GuestScheduler;
 import dev.leasehold.ha.control.Ports;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestStore;
@@ -15,7 +16,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Publishes this host's {@link Offer}: its free memory, and which guests it could start. Once a
+ * Publishes this host's {@link Offer}: its room for guests, and which guests it could start. Once a
  * minute it also surveys the cluster's records, to find those that are damaged or sealed with
  * another key. One task calls {@link #update}, which blocks on storage. Any task may call {@link
  * #survey}.
@@ -25,6 +26,7 @@ public final class HostOffers {
   private static final Duration KEY_CHECK = Duration.ofSeconds(3);
 
   private final Ports ports;
+  private final GuestScheduler guests;
   private final GuestStore store;
   private final boolean fences;
 
@@ -40,8 +42,9 @@ public final class HostOffers {
    *
    * @param fences whether this host has a {@code fence_command}
    */
-  public HostOffers(Ports ports, GuestStore store, boolean fences) {
+  public HostOffers(Ports ports, GuestScheduler guests, GuestStore store, boolean fences) {
     this.ports = ports;
+    this.guests = guests;
     this.store = store;
     this.fences = fences;
   }
@@ -68,21 +71,30 @@ public final class HostOffers {
     boolean isDue =
         isOver(surveyedAt, RENEWAL)
             || last.filter(it -> it.keys().equals(keys) && it.member().equals(me.get())).isEmpty();
+    // The memory of an arriving guest is published with the verdict which says that it arrives.
+    // Otherwise the failover check would count that guest twice.
+    Optional<Long> committed = Optional.of(guests.committedMemory());
+    List<Integer> agents = guests.connectedAgents();
     if (isDue
         || last.filter(it -> it.verdicts().equals(verdicts) && it.obstacle().equals(obstacle))
+            .filter(it -> it.room().committed().equals(committed) || guests.isAnyStarting())
+            .filter(it -> it.agents().equals(agents))
             .isEmpty()) {
-      long room = ports.processes().freeMemory() - ports.settings().restarts().reserve();
+      HostInventory host = new HostInventory();
+      MemoryCapacity room =
+          MemoryCapacity.of(ports.settings().restarts(), host.installedMemory(), committed.get());
       Offer offer =
           new Offer(
               ports.settings().machine(),
               ports.settings().name(),
               me.get(),
               ports.clock().wallTime(),
-              new MemoryCapacity(room, new HostInventory().freeHugePages()),
+              room.with(host.freeHugePages()),
               fences,
               verdicts,
               keys,
-              obstacle);
+              obstacle,
+              agents);
       store.offer(offer);
       last = Optional.of(offer);
     }

@@ -264,12 +264,8 @@ public final class LocalGuests implements LocalProcesses {
   }
 
   @Override
-  public long freeMemory() {
-    List<GuestFiles> running;
-    synchronized (this) {
-      running = guests.values().stream().map(Seen::guest).toList();
-    }
-    return ThisMachine.free(running, clock.wallTime());
+  public long installedMemory() {
+    return new HostInventory().installedMemory();
   }
 
   @Override

@@ -16,6 +16,7 @@ import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.PathLinks;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainXml;
 import dev.leasehold.libvirt.domain.Hardware;
@@ -89,6 +90,16 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
   @Override
   public boolean isSuspended() {
     return status().isSuspended();
+  }
+
+  @Override
+  public boolean hasConnectedAgent() {
+    return files.domain().has(Domain.Feature.CONNECTED_AGENT);
+  }
+
+  @Override
+  public long memory() {
+    return files.memory();
   }
 
   @Override

@@ -9,14 +9,10 @@ import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.linux.HostName;
-import dev.leasehold.linux.ProcFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.time.Instant;
-import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -33,9 +29,6 @@ public record ThisMachine(String id, String name) {
   private static final RecordKind KIND = new RecordKind("machine", 1);
   private static final String DIRECTORY = "failover";
   private static final String RECORD = "machine";
-
-  /** For this long after its start, a guest is expected to allocate the rest of its memory. */
-  private static final Duration GROWS = Duration.ofMinutes(10);
 
   /**
    * Identifies this host by a random number, because host ids and names may change hands. The name
@@ -94,30 +87,5 @@ public record ThisMachine(String id, String name) {
     Fields fields = new Fields().put("seed", seed).put("name", name).putAll("network_card", cards);
     records.replace(RECORD, KIND.encode(fields));
     return new Origin(seed, name, cards);
-  }
-
-  /** Returns the free memory in MiB, less what recently started guests will still allocate. */
-  public static long free(Collection<GuestFiles> guests, Instant now) {
-    long free = mebibytes(Path.of("/proc/meminfo"), "MemAvailable:");
-    for (GuestFiles guest : guests) {
-      Optional<Instant> begun =
-          ProcessHandle.of(guest.pid()).flatMap(it -> it.info().startInstant());
-      if (begun.filter(now.minus(GROWS)::isBefore).isPresent()) {
-        long has = mebibytes(ProcFile.of(guest.pid()).resolve("status"), "VmRSS:");
-        free -= Math.max(0, guest.memory() - has);
-      }
-    }
-    return free;
-  }
-
-  private static long mebibytes(Path file, String key) {
-    try {
-      return ProcFile.lines(file).stream()
-          .filter(line -> line.startsWith(key))
-          .mapToLong(line -> Long.parseLong(line.replaceAll("[^0-9]", "")) / 1024)
-          .sum();
-    } catch (IOException e) {
-      return 0; // the process has ended
-    }
   }
 }

@@ -56,7 +56,7 @@ public record GuestRecord(
    *
    * @param wanted whether the guest is to be restarted: it has high availability, and no person has
    *     suspended it
-   * @param memory the MiB that the guest takes of a host's free memory
+   * @param memory the guest's declared memory in MiB; 0 if it has huge pages
    * @param disks the disks that only this guest writes to
    * @param unleased the writable disks that have no lease of their own: those that can have none,
    *     and the network disks of a guest that has a {@link GuestLease} or runs on a host of version

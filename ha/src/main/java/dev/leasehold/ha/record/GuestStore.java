@@ -105,6 +105,8 @@ public final class GuestStore implements GuestRecords {
    * @param verdicts which guests the host has checked against itself, and what it has found
    * @param keys the ids of the cluster keys that the host has, the newest first
    * @param obstacle why the host can start no guest at all, if that is so
+   * @param agents the pids of the host's guests whose guest agent is connected; empty without
+   *     {@code restart_wait}
    */
   public record Offer(
       String machine,
@@ -115,8 +117,23 @@ public final class GuestStore implements GuestRecords {
       boolean fences,
       Verdicts verdicts,
       List<String> keys,
-      Optional<FailoverObstacle> obstacle) {
+      Optional<FailoverObstacle> obstacle,
+      List<Integer> agents) {
     private static final Duration FRESH = Duration.ofMinutes(3);
+
+    /** Creates an offer that names no guest agents. */
+    public Offer(
+        String machine,
+        String host,
+        Member member,
+        Instant at,
+        MemoryCapacity room,
+        boolean fences,
+        Verdicts verdicts,
+        List<String> keys,
+        Optional<FailoverObstacle> obstacle) {
+      this(machine, host, member, at, room, fences, verdicts, keys, obstacle, List.of());
+    }
 
     /** Whether the host has renewed this offer so recently that its daemon probably still runs. */
     public boolean isFresh(Instant now) {
@@ -125,7 +142,7 @@ public final class GuestStore implements GuestRecords {
 
     /** Returns this offer with another amount of free memory. */
     public Offer withRoom(MemoryCapacity left) {
-      return new Offer(machine, host, member, at, left, fences, verdicts, keys, obstacle);
+      return new Offer(machine, host, member, at, left, fences, verdicts, keys, obstacle, agents);
     }
   }
 
@@ -619,11 +636,14 @@ public final class GuestStore implements GuestRecords {
         offer.get("member", GuestStore::member),
         offer.get("at", StoredTime::parse),
         new MemoryCapacity(
-            offer.get("room", Long::parseLong), offer.all("huge_pages", HugePages::parse)),
+            offer.find("total_room", Long::parseLong),
+            offer.get("room", Long::parseLong),
+            offer.all("huge_pages", HugePages::parse)),
         offer.get("fences", Boolean::parseBoolean),
         Verdicts.in(offer),
         offer.all("keys"),
-        offer.find("unfit").map(FailoverObstacle::of));
+        offer.find("unfit").map(FailoverObstacle::of),
+        offer.all("agent", Integer::parseInt));
   }
 
   /** Replaces the offer of a host. */
@@ -637,7 +657,9 @@ public final class GuestStore implements GuestRecords {
             .put("room", offer.room().memory())
             .putAll("huge_pages", offer.room().hugePages().stream().map(HugePages::text).toList())
             .put("fences", offer.fences())
+            .putAll("agent", offer.agents().stream().map(String::valueOf).toList())
             .putAll("keys", offer.keys());
+    offer.room().total().ifPresent(total -> fields.put("total_room", total.toString()));
     offer.verdicts().putInto(fields);
     offer.obstacle().ifPresent(obstacle -> fields.put("unfit", obstacle.message()));
     SealedFiles files = files();

@@ -1,20 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.record;
 
+import dev.leasehold.cluster.config.RestartPolicy;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * The memory that a host has for further guests.
+ * The memory that a host has for guests. A failover, the failover check and a drain all count by
+ * the rule in {@link #of}.
  *
- * @param memory the free memory in MiB; negative if the host has less than its {@code
- *     restart_reserve}
+ * @param total the MiB for all guests together; empty in an offer of version 0.4.0
+ * @param memory the MiB that are left for further guests; negative if the host has too many
  * @param hugePages the free huge pages of each size
  */
-public record MemoryCapacity(long memory, List<HugePages> hugePages) {
+public record MemoryCapacity(Optional<Long> total, long memory, List<HugePages> hugePages) {
   /** Copies the list. */
   public MemoryCapacity {
     hugePages = List.copyOf(hugePages);
+  }
+
+  /** Creates the capacity of a host whose total is not known. */
+  public MemoryCapacity(long memory, List<HugePages> hugePages) {
+    this(Optional.empty(), memory, hugePages);
+  }
+
+  /**
+   * Computes the capacity of a host. A guest counts with all its declared memory, however little it
+   * uses now, because it may use all of it at any time.
+   *
+   * @param installed the host's memory outside its pools of huge pages, in MiB
+   * @param committed the declared memory of the guests that run or start there, in MiB
+   */
+  public static MemoryCapacity of(RestartPolicy policy, long installed, long committed) {
+    long total = Math.max(0, installed - policy.reserve()) * policy.overcommit() / 100;
+    return new MemoryCapacity(Optional.of(total), total - committed, List.of());
+  }
+
+  /** Returns the declared memory of the host's guests in MiB, if the total is known. */
+  public Optional<Long> committed() {
+    return total.map(all -> all - memory);
+  }
+
+  /** Returns this capacity with other free huge pages. */
+  public MemoryCapacity with(List<HugePages> free) {
+    return new MemoryCapacity(total, memory, free);
   }
 
   /** Says what this room lacks for a guest; empty if the guest fits. */
@@ -23,7 +52,8 @@ public record MemoryCapacity(long memory, List<HugePages> hugePages) {
       return Optional.of(
           new FailoverObstacle(
               "it needs %d MiB, and %d MiB are left".formatted(guestMemory, Math.max(0, memory)),
-              "free memory on that host, or put the most important guests into restart_first"));
+              "make room on that host, put the most important guests into restart_first, or allow"
+                  + " overcommitment: leasehold settings memory_overcommit PERCENT"));
     }
     return guestPages
         .filter(pages -> pages.count() > free(pages.sizeKiB()))
@@ -45,6 +75,7 @@ public record MemoryCapacity(long memory, List<HugePages> hugePages) {
   /** Returns what is left of this room once a guest runs in it. */
   public MemoryCapacity less(long guestMemory, Optional<HugePages> guestPages) {
     return new MemoryCapacity(
+        total,
         memory - guestMemory,
         hugePages.stream()
             .map(

@@ -83,6 +83,8 @@ public record Domain(
     PEER_MEMORY,
     /** The guest has a CD or floppy disk that libvirt does not drop on a host which lacks it. */
     REQUIRED_MEDIUM,
+    /** A program in the running guest has opened the channel of QEMU's guest agent. */
+    CONNECTED_AGENT,
     /** A block copy or an active commit is under way. */
     MIRROR
   }
@@ -281,6 +283,11 @@ public record Domain(
               .flatMap(it -> it.all("source"))
               .anyMatch(
                   it -> !Set.of("optional", "requisite").contains(it.attribute("startupPolicy")));
+      case CONNECTED_AGENT ->
+          domain
+              .all("devices", "channel", "target")
+              .filter(it -> it.attribute("name").equals("org.qemu.guest_agent.0"))
+              .anyMatch(it -> it.attribute("state").equals("connected"));
       case MIRROR -> domain.has("devices", "disk", "mirror");
     };
   }

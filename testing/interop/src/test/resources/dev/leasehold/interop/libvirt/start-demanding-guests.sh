@@ -7,6 +7,6 @@ virsh undefine odd; virsh define new.xml
 echo "<secret><uuid>$2</uuid></secret>" | virsh secret-define /dev/stdin
 virsh secret-set-value "$2" YWJj
 qemu-img create -f luks --object secret,id=s,data=abc -o key-secret=s,iter-time=10 images/luks 1M
-most=$(awk '/MemAvailable/ { print int($2 * 0.6 / 1024) }' /proc/meminfo)M
+most=$(awk '/MemTotal/ { print int($2 * 0.6 / 1024) }' /proc/meminfo)M
 for guest in big1 big2; do virsh setmaxmem $guest $most --config; done
 for guest in $(virsh list --all --name); do virsh start $guest; done

@@ -110,6 +110,10 @@ final class FailoverHost {
     return notes;
   }
 
+  long memory() {
+    return memory;
+  }
+
   /** The memory that no guest uses. */
   long room() {
     return memory - daemon.map(it -> it.libvirt().usedMemory()).orElse(0L);

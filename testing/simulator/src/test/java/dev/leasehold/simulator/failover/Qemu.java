@@ -26,6 +26,7 @@ final class Qemu {
   private List<RecordedLease> leases = List.of();
   private Optional<Halt> halt = Optional.empty();
   private boolean isInBlockJob;
+  private boolean hasConnectedAgent;
   private boolean isRecorded;
   private boolean hasStartedUnrecorded;
   private boolean hasMigrated;
@@ -110,6 +111,14 @@ final class Qemu {
 
   boolean isInBlockJob() {
     return isInBlockJob;
+  }
+
+  boolean hasConnectedAgent() {
+    return hasConnectedAgent;
+  }
+
+  void connectAgent() {
+    hasConnectedAgent = true;
   }
 
   void beginBlockJob() {

@@ -75,11 +75,20 @@ public final class Scenario implements World.Driver {
     this.lines = text.lines().filter(line -> !line.startsWith(INDENT)).toList();
     RestartPolicy restarts =
         new RestartPolicy(
-            RestartPolicy.Scope.ALL, setting("restart_first").orElse(List.of()), 0, false);
+            RestartPolicy.Scope.ALL,
+            setting("restart_first").orElse(List.of()),
+            Duration.ofSeconds(numericSetting("restart_wait").orElse(0)),
+            0,
+            numericSetting("memory_overcommit").orElse(100),
+            false);
     World.Settings settings =
         new World.Settings(
             new Timing(10, 60), Duration.ofMillis(500), restarts, setting("outages").isPresent());
     this.world = new World(1, false, settings, this);
+  }
+
+  private Optional<Integer> numericSetting(String name) {
+    return setting(name).map(it -> Integer.parseInt(it.getFirst()));
   }
 
   private Optional<List<String>> setting(String name) {
@@ -315,6 +324,7 @@ public final class Scenario implements World.Driver {
     switch (what) {
       case "crashes" -> guest.running().orElseThrow().end(End.CRASHED);
       case "changes its firmware state" -> guest.firmwareKinds().forEach(guest::writeFirmware);
+      case "agent connects" -> guest.running().orElseThrow().connectAgent();
       case "panics" -> guest.running().orElseThrow().halt(Optional.of(Halt.PANIC));
       case "fills its storage" -> guest.running().orElseThrow().halt(Optional.of(Halt.NO_SPACE));
       case "has space again" -> guest.running().orElseThrow().halt(Optional.empty());

@@ -293,7 +293,7 @@ final class SharedRecords implements GuestRecords {
   }
 
   /** Publishes that this host has checked all guests that it knows, and has no veto. */
-  void offer(Member me) throws IOException {
+  void offer(Member me, MemoryCapacity room, List<Integer> agents) throws IOException {
     Optional<FailoverObstacle> doubt =
         Optional.of(FailoverObstacle.of("the bridge or interface br7 is missing").asDoubt())
             .filter(_ -> host.traits().contains(FailoverHost.Trait.DOUBTS));
@@ -306,11 +306,12 @@ final class SharedRecords implements GuestRecords {
             host.toString(),
             me,
             world.now(),
-            new MemoryCapacity(host.room(), List.of()),
+            room,
             host.traits().contains(FailoverHost.Trait.FENCE_COMMAND),
             verdicts,
             List.of(),
-            Optional.empty());
+            Optional.empty(),
+            agents);
     var _ = callWithKey(() -> Optional.ofNullable(content.offers.put(host.machine(), offer)));
   }
 

@@ -20,6 +20,7 @@ import dev.leasehold.ha.control.StoreLoss;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecords;
+import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
@@ -53,6 +54,7 @@ final class SimControllers implements Ports.DaemonPort {
   private final Set<SimProcess> claims = new HashSet<>();
   private boolean hasEnded;
   private long offerAt;
+  private List<Integer> agents = List.of();
   private Optional<Member> offeredAs = Optional.empty();
 
   /**
@@ -146,10 +148,16 @@ final class SimControllers implements Ports.DaemonPort {
   private void readCluster() throws IOException {
     scheduler.readCluster();
     Optional<Member> me = daemon.watch().member();
+    if (!agents.equals(scheduler.connectedAgents())) {
+      agents = scheduler.connectedAgents();
+      offerSoon();
+    }
     if (daemon.hasHa()
         && me.isPresent()
         && (world.scheduler().now() >= offerAt || !me.equals(offeredAs))) {
-      records.offer(me.get());
+      MemoryCapacity room =
+          MemoryCapacity.of(world.settings().restarts(), host.memory(), scheduler.committedMemory());
+      records.offer(me.get(), room, agents);
       offerAt = world.scheduler().now() + OFFER;
       offeredAs = me;
     }

@@ -550,8 +550,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   }
 
   @Override
-  public long freeMemory() {
-    return host.room();
+  public long installedMemory() {
+    return host.memory();
   }
 
   @Override
