@@ -93,6 +93,7 @@ class ConfigFilesTest {
             fence_command = "off $LEASEHOLD_HOST"; notify_command = 'mail "$LEASEHOLD_TEXT"'
             fence_hosts = "kvm* db1"; local_directories = " /images  /a,b"
             restart_guests = "autostart"; restart_first = "dns db*"; restart_reserve = 0
+            restart_wait = 90; memory_overcommit = 150
             reboot_wait = 0; migrate_uri = "qemu+tls://{host}/system"; migrate_options = "--tls a,b"
             metrics_listen = "[::1]:9600"; metrics_names = "kvm1 kvm1.example"
             """);
@@ -122,7 +123,7 @@ class ConfigFilesTest {
                 Optional.of("mail \"$LEASEHOLD_TEXT\""),
                 Optional.of("[::1]:9600"),
                 List.of("kvm1", "kvm1.example"),
-                new RestartPolicy(RestartPolicy.Scope.AUTOSTART, List.of("dns", "db*"), 0, false),
+                new RestartPolicy(RestartPolicy.Scope.AUTOSTART, List.of("dns", "db*"), Duration.ofSeconds(90), 0, 150, false),
                 List.of("/images", "/a,b"),
                 OutageSettings.DEFAULT,
                 new MaintenanceSettings(

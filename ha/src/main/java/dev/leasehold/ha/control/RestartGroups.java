@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
@@ -98,10 +99,11 @@ final class RestartGroups {
     return Optional.of(new Unready(guest.name(), guest.rank(), run, until));
   }
 
+  /** A host that was not seen to renew may have been off since it wrote its record and offer. */
   private static boolean runs(GuestRecord guest, ClusterSnapshot cluster) {
     return guest.run().end() == End.NONE
         && !guest.tried()
-        && cluster.hosts().liveness(guest.run().member()).isLive();
+        && cluster.hosts().liveness(guest.run().member()) == Liveness.ALIVE;
   }
 
   private static boolean hasConnectedAgent(GuestRecord guest, ClusterSnapshot cluster) {

@@ -290,7 +290,8 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
         domain().unidentifiedDisks(),
         domain().directories(),
         status.backupFiles(),
-        domain().features(),
+        // The guest itself can open and close the channel of its agent.
+        domain().features().stream().filter(it -> it != Feature.CONNECTED_AGENT).sorted().toList(),
         status.isSuspended(),
         autostart(),
         changed(defined(name)));

@@ -162,10 +162,15 @@ public final class Drain {
       case Migrate move ->
           "would migrate to "
               + move.host()
-              + move.proviso().map(", "::concat).orElse("");
+              + move.proviso().map(", "::concat).orElse("")
+              + warned(move.warning());
       case MoveCold move -> "would move cold " + details(move, move.host());
       case Stay stay -> "would stay: " + stay.message();
     };
+  }
+
+  private static String warned(Optional<String> warning) {
+    return warning.map("; warning: "::concat).orElse("");
   }
 
   private static String details(MoveCold move, String host) {
@@ -238,12 +243,12 @@ public final class Drain {
         case MoveCold move -> {
           return moveCold(guest, move);
         }
-        case Migrate(String host, _) -> {
+        case Migrate(String host, _, Optional<String> warning) -> {
           Optional<String> failure =
               port.migrate(guest, host, () -> port.isInterrupted() || isDrained(host));
           if (failure.isEmpty()) {
             unrecorded.merge(host, unpublished, Long::sum);
-            return "migrated to " + host + warningAbout(host);
+            return "migrated to " + host + warningAbout(host) + warned(warning);
           }
           failed.add(host);
           port.doubtConnection(host);

@@ -35,8 +35,9 @@ final class DrainPlan {
    * The guest migrates while it runs.
    *
    * @param proviso a clause for the dry run that says why libvirt may refuse the migration
+   * @param warning says that the host, which the user has named, has no room for the guest
    */
-  record Migrate(String host, Optional<String> proviso) implements Step {}
+  record Migrate(String host, Optional<String> proviso, Optional<String> warning) implements Step {}
 
   /**
    * The guest is shut down, and another host starts it.
@@ -134,17 +135,19 @@ final class DrainPlan {
   }
 
   /**
-   * Subtracts from a host's free memory the guests that any drain has brought to it since it
-   * published its offer.
+   * Subtracts from a host's room the guests that any drain has brought to it since it published its
+   * offer. An offer of version 0.4.0 does not say what it has counted, so its time decides.
    */
   private static Offer minusArrivals(Offer offer, FailoverFacts facts, long unpublished) {
-    long arrived =
+    Optional<Long> counted = offer.room().committed();
+    long recorded =
         facts.running().stream()
             .filter(guest -> guest.run().machine().equals(offer.machine()))
-            .filter(guest -> guest.run().since().isAfter(offer.at()))
+            .filter(guest -> counted.isPresent() || guest.run().since().isAfter(offer.at()))
             .mapToLong(guest -> guest.guest().memory())
             .sum();
-    return offer.withRoom(offer.room().less(arrived + unpublished, Optional.empty()));
+    long arrived = Math.max(0, recorded + unpublished - counted.orElse(0L));
+    return offer.withRoom(offer.room().less(arrived, Optional.empty()));
   }
 
   /** Returns the record of a guest's present run on a machine, if it has one. */
@@ -186,13 +189,30 @@ final class DrainPlan {
         : withoutRecord(guest, mobility, cause);
   }
 
+  /**
+   * Returns the MiB that a guest's target must have left. A user who names the target of a live
+   * migration only gets a warning.
+   */
+  private long needed(long memory, Optional<String> noMigration) {
+    return request.target().isPresent() && noMigration.isEmpty() ? 0 : memory;
+  }
+
+  private Optional<String> overfills(String host, long memory) {
+    return round.offers().stream()
+        .filter(it -> request.target().isPresent() && it.host().equals(host))
+        .findFirst()
+        .flatMap(it -> it.room().lacks(memory, Optional.empty()))
+        .map(it -> "that overcommits the memory of %s: %s".formatted(host, it.cause()));
+  }
+
   // ---- guests with records, which the other hosts have checked ----
 
   private Step withRecord(GuestRecord record, Mobility mobility, Optional<String> noMigration) {
     Predicate<Offer> mayBeTried =
         host -> noMigration.isEmpty() || host.verdicts().doubt(record).isEmpty();
-    Choice best = round.choose(record, mayBeTried.and(host -> !host.verdicts().ejects(record)));
-    Choice choice = best.target().isPresent() ? best : round.choose(record, _ -> true);
+    long needed = needed(record.guest().memory(), noMigration);
+    Choice best = round.choose(record, needed, mayBeTried.and(host -> !host.verdicts().ejects(record)));
+    Choice choice = best.target().isPresent() ? best : round.choose(record, needed, _ -> true);
     if (choice.target().isEmpty() || (best.target().isEmpty() && best.isPending())) {
       // A host that has yet to check the guest may have the CD that the others lack.
       return new Stay(noMigration, best.obstacle().orElseThrow().message(), best.isPending());
@@ -214,6 +234,9 @@ final class DrainPlan {
             () ->
                 Optional.of("host " + host + " lacks a CD that is in its drive")
                     .filter(_ -> ejects && mobility.has(Limit.REQUIRED_MEDIUM)));
+    if (needed != needed(record.guest().memory(), cause)) {
+      return withRecord(record, mobility, cause);
+    }
     if (cause.isPresent() && choice.doubt().isPresent()) {
       // In a cold move, libvirt would decide only when the guest has been shut down.
       return new Stay(cause, choice.doubt().get().message(), choice.isPending());
@@ -225,7 +248,7 @@ final class DrainPlan {
             .map(it -> "but libvirt there may refuse it: " + it.message());
     Step step =
         cause.isEmpty()
-            ? new Migrate(host, proviso)
+            ? new Migrate(host, proviso, overfills(host, record.guest().memory()))
             : coldByRecord(
                 new MoveCold(host, cause.get(), Optional.of(record), ejects), record, mobility);
     if (!(step instanceof Stay)) {
@@ -258,14 +281,14 @@ final class DrainPlan {
             .toList();
     Optional<Offer> best =
         takers.stream()
-            .filter(host -> guest.memory() <= Math.max(0, host.room().memory()))
+            .filter(host -> needed(guest.memory(), noMigration) <= Math.max(0, host.room().memory()))
             .max(Comparator.comparingLong(host -> host.room().memory()));
     if (best.isEmpty()) {
       return new Stay(
           noMigration,
           takers.isEmpty()
               ? Placement.NO_HOST.message()
-              : "it needs %d MiB, and no other host has that much free".formatted(guest.memory()),
+              : "it needs %d MiB, and no other host has that much free; make room, or raise memory_overcommit".formatted(guest.memory()),
           false);
     }
     Step step = unchecked(guest, mobility, noMigration, best.get().host());
@@ -293,7 +316,8 @@ final class DrainPlan {
       HostedGuest guest, Mobility mobility, Optional<String> cause, String host) {
     if (cause.isEmpty()) {
       return new Migrate(
-          host, mobility.localMedium().filter(_ -> mobility.has(Limit.REQUIRED_MEDIUM)).map("if that host has its CD "::concat));
+          host, mobility.localMedium().filter(_ -> mobility.has(Limit.REQUIRED_MEDIUM)).map("if that host has its CD "::concat),
+          overfills(host, guest.memory()));
     }
     return cold(
         new MoveCold(host, cause.get(), Optional.empty(), false),

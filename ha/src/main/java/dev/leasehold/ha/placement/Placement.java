@@ -139,7 +139,7 @@ public final class Placement {
       this.room = offer.room();
     }
 
-    Optional<FailoverObstacle> obstacle(GuestRecord guest, Optional<HugePages> pages) {
+    Optional<FailoverObstacle> obstacle(GuestRecord guest, long memory, Optional<HugePages> pages) {
       if (offer.obstacle().isPresent()) {
         return offer.obstacle();
       }
@@ -149,7 +149,7 @@ public final class Placement {
       if (offer.verdicts().isArriving(guest)) {
         return Optional.empty();
       }
-      return offer.verdicts().obstacle(guest).or(() -> room.lacks(guest.guest().memory(), pages));
+      return offer.verdicts().obstacle(guest).or(() -> room.lacks(memory, pages));
     }
 
     Optional<FailoverObstacle> doubt(GuestRecord guest) {
@@ -178,6 +178,11 @@ public final class Placement {
 
     /** Chooses a guest's target among the allowed hosts. Only {@link #take} uses up its room. */
     public Choice choose(GuestRecord guest, Predicate<Offer> isAllowed) {
+      return choose(guest, guest.guest().memory(), isAllowed);
+    }
+
+    /** Chooses a target that has at least so many MiB left, whatever the guest declares. */
+    public Choice choose(GuestRecord guest, long memory, Predicate<Offer> isAllowed) {
       Optional<HugePages> pages = hugePagesOf(guest);
       String group = facts.policyOf(guest).apart();
       List<TargetHost> others =
@@ -189,7 +194,7 @@ public final class Placement {
         // The search for an obstacle comes last, because it costs most.
         if ((best == null || isBetter(host, best, guest, group))
             && isAllowed.test(host.offer)
-            && host.obstacle(guest, pages).isEmpty()) {
+            && host.obstacle(guest, memory, pages).isEmpty()) {
           best = host;
         }
       }
@@ -201,7 +206,7 @@ public final class Placement {
       FailoverObstacle obstacle =
           others.isEmpty()
               ? NO_HOST
-              : summary(others, host -> host.obstacle(guest, pages).or(() -> host.doubt(guest)));
+              : summary(others, host -> host.obstacle(guest, memory, pages).or(() -> host.doubt(guest)));
       boolean isPending = others.stream().anyMatch(host -> host.isPending(guest));
       return new Choice(guest, target, Optional.of(obstacle), isPending, isBesideMate);
     }

@@ -3,11 +3,13 @@ package dev.leasehold.ha.host;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.HugePages;
+import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.libvirt.client.Capabilities;
@@ -356,6 +358,15 @@ class StartCheckTest implements Capabilities {
     answers = true;
     nanos += Duration.ofSeconds(5).toNanos();
     assertThat(cause("")).isEmpty();
+  }
+
+  @Test
+  void theRoomOfAHostDoesNotDependOnItsFreeMemory() throws IOException {
+    write("proc/meminfo", "MemTotal: 8388608 kB\nMemAvailable: 5 kB\nHugetlb: 1048576 kB\n");
+    RestartPolicy policy =
+        new RestartPolicy(RestartPolicy.Scope.ALL, List.of(), Duration.ZERO, 1024, 150, false);
+    assertThat(MemoryCapacity.of(policy, new HostInventory(root).installedMemory(), 9000))
+        .isEqualTo(new MemoryCapacity(Optional.of(9216L), 216, List.of()));
   }
 
   @Test

@@ -29,6 +29,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongFunction;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -60,6 +61,7 @@ class DrainTest implements Drain.DrainPort {
   private final Set<String> unconnected = new HashSet<>();
   private final Map<String, Boolean> foundUnconnected = new HashMap<>();
   private String refusal = "no";
+  private LongFunction<MemoryCapacity> capacity = room -> new MemoryCapacity(room, List.of());
   private Runnable beforeShutdown = () -> {};
   private final List<String> told = new ArrayList<>();
   private final List<String> done = new ArrayList<>();
@@ -126,6 +128,36 @@ class DrainTest implements Drain.DrainPort {
 
     assertThat(drain(false).run()).containsExactly("c", "e");
     assertThat(done).containsExactly("a>kvm2", "b>kvm3", "d>kvm2");
+  }
+
+  @Test
+  void aNamedHostWithoutRoomGivesAWarningButRefusesAColdMove() throws IOException {
+    runs("a", 60);
+    runs("b", 60);
+    runs("cold", 60);
+    has("cold", Limit.REQUIRED_MEDIUM);
+    lackingCd.add("cold>kvm3");
+    runsWithoutLeases("d", 5);
+    String warned = " migrated to kvm3; warning: that overcommits the memory of kvm3: it needs ";
+    List<String> lines = foretold(Optional.of("kvm3"), true);
+    assertThat(lines)
+        .contains(
+            "a migrated to kvm3",
+            "b" + warned + "60 MiB, and 10 MiB are left",
+            "d" + warned + "5 MiB, and 0 MiB are left");
+    assertThat(lines.get(2)).contains("cold stays", "it needs 60 MiB", "memory_overcommit");
+  }
+
+  @ParameterizedTest
+  @ValueSource(longs = {0, 80})
+  void anArrivalCountsOnceWhetherOrNotTheOfferHasIt(long counted) throws IOException {
+    records.put("arrived", arrived(SampleRecords.of("arrived", 80, "", 0), 2));
+    policies.put("m3", Policy.DEFAULT.withDrained(true));
+    capacity = total -> new MemoryCapacity(Optional.of(total), total - counted, List.of());
+    runs("a", 20);
+    runs("b", 1);
+    assertThat(foretold(false).getLast()).startsWith("b stays");
+    assertThat(done).containsExactly("a>kvm2");
   }
 
   @Test
@@ -459,7 +491,7 @@ class DrainTest implements Drain.DrainPort {
                         .withDeadLink(Optional.of("br0").filter(_ -> unplugged.contains(host)))
                         .ejecting(lackingCd.contains(it.guest().name() + ">kvm" + host)))
             .toList();
-    return SampleOffers.of(host, new MemoryCapacity(room, List.of()), false, Verdicts.of(verdicts));
+    return SampleOffers.of(host, capacity.apply(room), false, Verdicts.of(verdicts));
   }
 
   @Override

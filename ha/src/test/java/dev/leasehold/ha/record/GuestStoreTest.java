@@ -78,6 +78,24 @@ class GuestStoreTest {
   }
 
   @Test
+  void anOfferKeepsItsTotalMemoryAndItsAgents() throws IOException {
+    GuestStore.Offer offer =
+        new GuestStore.Offer(
+            "m2",
+            "kvm2",
+            SampleRecords.KVM1,
+            THEN,
+            new MemoryCapacity(Optional.of(100L), -20, List.of()),
+            false,
+            Verdicts.NONE,
+            key.ids(),
+            Optional.empty(),
+            List.of(42, 43));
+    store.offer(offer);
+    assertThat(store.offers()).contains(offer);
+  }
+
+  @Test
   void aHeadWithARightSealAndHostileFieldsIsRefusedOrUsable() throws IOException {
     store.keep(
         new GuestRecord(

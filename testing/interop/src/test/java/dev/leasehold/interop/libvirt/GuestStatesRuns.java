@@ -5,6 +5,7 @@ import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.TestScripts;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -21,9 +22,13 @@ import org.junit.jupiter.api.Test;
 @NeedsRoot
 class GuestStatesRuns {
   private static final Duration LONG = Duration.ofMinutes(3);
+  private static final String AGENT =
+      "<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>";
   private static final String CONF =
       """
       restart_guests = "autostart"
+      restart_first = "chosen"
+      restart_wait = 900
       restart_reserve = 0
       io_timeout = 4
       watchdog_fire_timeout = 30
@@ -50,7 +55,8 @@ class GuestStatesRuns {
     int number = 0;
     for (String name : List.of("web", "plain", "chosen", "exempt")) {
       number++;
-      lab.define(Map.of("DOMUUID", new UUID(1, number) + ""), "a", name, lab.disk(name + ".raw"));
+      String devices = name.equals("chosen") ? AGENT : "";
+      lab.define(Map.of("DOMUUID", new UUID(1, number) + "", "LEASE_XML", devices), "a", name, lab.disk(name + ".raw"));
     }
     virsh(lab, "a", "autostart web; autostart exempt; start web; start plain; start chosen");
     lab.leasehold("a", "ha", "chosen", "on").succeeded();
@@ -100,18 +106,26 @@ class GuestStatesRuns {
   }
 
   private static void powerCut(LibvirtLab lab) {
+    connectAgent(lab, "a"); // The next run must not inherit this from the recorded definition.
     lab.run("cut", "a").succeeded();
     awaitRow(lab, "b", "web +failing over at [0-9:]+ +laba");
     lab.keepPage("b", "failover");
     assertThat(lab.query("b", "status").output())
         .contains("the failover of guests chosen and web begins at");
     lab.awaitLog("b", "event=host_silent");
-    awaitRow(lab, "b", "web +running +labb");
     awaitRow(lab, "b", "chosen +running +labb");
+    awaitRow(lab, "b", "web +failing over .*it waits for the guest agent of chosen until");
+    connectAgent(lab, "b");
+    awaitRow(lab, "b", "web +running +labb");
     awaitRow(lab, "b", "exempt +failed +laba");
     assertThat(virsh(lab, "b", "list --name")).doesNotContain("exempt", "plain");
     assertThat(lab.query("b", "status").output()).contains("host laba is offline since");
     lab.keepPage("b", "offline");
+  }
+
+  private static void connectAgent(LibvirtLab lab, String host) {
+    lab.run("wait-boot", host, "chosen").succeeded();
+    lab.sh(host, TestScripts.command(GuestStatesRuns.class, "connect-agent.sh", "chosen"));
   }
 
   private static void shell(LibvirtLab lab, String host, String script) {
