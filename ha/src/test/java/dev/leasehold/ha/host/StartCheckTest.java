@@ -327,6 +327,44 @@ class StartCheckTest implements Capabilities {
     assertThat(cause("")).isEqualTo("another guest here has its name or its UUID");
   }
 
+  private String causeWithNamesake(List<GuestRecord> records, String... disks) throws IOException {
+    StringBuilder devices = new StringBuilder();
+    for (String disk : disks) {
+      devices.append("<disk type='file'><source file='%s'/></disk>".formatted(disk));
+    }
+    write(
+        "etc/libvirt/qemu/web.xml",
+        "<domain><name>web</name><uuid>%s</uuid><devices>%s</devices></domain>"
+            .formatted(SampleRecords.uuid("base"), devices));
+    return check("")
+        .forecast(new HostInventory(root).with(records), libvirt)
+        .map(FailoverObstacle::cause)
+        .orElse("");
+  }
+
+  @Test
+  void aNamesakeIsNoObstacleUnlessItHasDataOfItsOwn() throws IOException {
+    assertThat(causeWithNamesake(List.of(), "/web")).isEmpty();
+    assertThat(causeWithNamesake(List.of(), "/base")).as("the disk before a snapshot").isEmpty();
+    assertThat(causeWithNamesake(List.of(), "/web", "/more")).endsWith("but other disks");
+    assertThat(causeWithNamesake(List.of())).endsWith("but other disks");
+    write("var/lib/libvirt/qemu/save/web.save", "");
+    assertThat(causeWithNamesake(List.of(), "/web")).endsWith("and saved memory");
+  }
+
+  @Test
+  void aNamesakeThatHasRunIsAnObstacleEvenIfItWasForgotten() throws IOException {
+    GuestRecord own = SampleRecords.of("base");
+    assertThat(causeWithNamesake(List.of(own), "/base")).endsWith("has run on its disks");
+    assertThat(causeWithNamesake(List.of(own.forgotten()), "/base")).endsWith("has its name");
+  }
+
+  @Test
+  void aHarmlessNamesakeHidesNoDefinitionWithTheGuestsUuid() throws IOException {
+    write("etc/libvirt/qemu/old.xml", "<domain><uuid>" + WEB.uuid() + "</uuid></domain>");
+    assertThat(causeWithNamesake(List.of(), "/web")).endsWith("has its name or its UUID");
+  }
+
   @Test
   void libvirtJudgesTheMachineTypeTheCpuAndTheDisplay() throws IOException {
     assertThat(cause("<os><type machine='new'/></os>")).isEqualTo("no machine 'new'");

@@ -148,12 +148,15 @@ class GuestFailoverTest {
     virsh(lab, "a", "start snap; autostart snap; start off; destroy off; start held");
     guest(lab, "asleep", "", "a", "b");
     virsh(lab, "a", "start asleep; suspend asleep");
-    behindLink(lab, guest(lab, "stalled", "", "a")); // This link stays as it is.
+    String stalled = behindLink(lab, guest(lab, "stalled", "", "a")); // This link stays as it is.
+    lab.define("b", "stalled", stalled); // A playbook misses the guest there, and defines it anew.
+    String namesake = virsh(lab, "b", "domuuid stalled").strip();
     virsh(lab, "a", "start stalled; qemu-monitor-command stalled --hmp stop"); // as on an I/O error
     lab.leasehold("a", "guests", "held", "--pause", "1h").succeeded();
     assertThat(lab.query("a", "check").output())
         .contains("4 of 5 HA guests would fail over")
         .contains("guest held on laba would not fail over: its failover is paused");
+    assertThat(lab.start("b", "stalled").failed().output()).contains("is in use by");
     virsh(
         lab, "a", "snapshot-create-as snap --disk-only --no-metadata --diskspec vda,file=" + newer);
     virsh(lab, "a", "attach-disk snap " + plugged + " vdb --live");
@@ -174,6 +177,8 @@ class GuestFailoverTest {
     lab.awaitLog("b", "guest stalled was restarted");
     await(() -> running(lab, "b").contains("stalled"));
     lab.destroy("b", "stalled");
+    assertThat(lab.sh("b", "cat /var/lib/leasehold/guests/replaced/stalled.xml.*"))
+        .contains(namesake);
     assertThat(running(lab, "b")).containsExactly("net", "saved", "snap");
     assertThat(virsh(lab, "b", "domblklist snap")).contains(newer, plugged);
     assertThat(virsh(lab, "b", "domblklist snap --inactive"))

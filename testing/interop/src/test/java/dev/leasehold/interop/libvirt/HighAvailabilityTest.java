@@ -135,8 +135,13 @@ class HighAvailabilityTest {
 
   private void itIsDrainedToTheOtherHost() throws IOException {
     int boots = bootsInUefiVariables("a");
+    // Host b has a namesake, whose UEFI variables lie in the file that the guest is going to use.
+    String xml = DEFINITION.formatted(GUEST, FIRMWARE, VARIABLES, disk, CONSOLE);
+    lab.sh("b", "virsh define /dev/stdin <<END\n" + xml + "END");
+    lab.sh("b", "install -m 666 /usr/share/OVMF/OVMF_VARS_4M.fd " + VARIABLES);
     lab.leasehold("a", "drain").succeeded();
 
+    lab.sh("b", "cmp /usr/share/OVMF/OVMF_VARS_4M.fd /var/lib/leasehold/guests/replaced/*.nvram.*");
     runsOnlyOn("b", "a");
     awaitStatus("a", "the drain in the report", it -> problems(it).contains("host_drained"));
     awaitStatus(

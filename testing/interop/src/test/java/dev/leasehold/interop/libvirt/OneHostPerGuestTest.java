@@ -4,8 +4,10 @@ package dev.leasehold.interop.libvirt;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.libvirt.client.Virsh;
+import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -25,23 +27,39 @@ class OneHostPerGuestTest {
       "<disk type='volume'><driver type='qcow2' cache='none'/><source pool='default'"
           + " volume='web.qcow2'/><target dev='vda'/></disk>";
 
+  private static final String PLAYBOOKS = "/var/lib/libvirt/playbooks";
+  private static final String NO_ANSWER = "\"failed_when_result\": true";
+  private static final String TEMPLATE =
+      """
+      <domain type='qemu'><name>{{ guest }}</name><memory unit='MiB'>16</memory>
+        <os><type arch='x86_64' machine='pc'>hvm</type></os>
+        <devices><emulator>/var/lib/libvirt/qemu-lab</emulator>
+          <disk type='file'><driver type='raw' cache='none'/><source file='{{ disk }}'/><target dev='vda'/></disk>
+          <controller type='usb' model='none'/><memballoon model='none'/>
+        </devices>
+      </domain>
+      """;
+
   private HaCluster cluster;
   private LibvirtLab lab;
 
   @Test
   void aGuestHasOneDefinitionAndItsDisksHaveOneWriter() throws Exception {
     LibvirtLab.require("qemu-nbd");
+    Needs.file("/usr/bin/ansible-playbook", "ansible-core");
     try (LibvirtLab hosts = LibvirtLab.up(Map.of("CONF_LINES", CONF))) {
       lab = hosts;
       cluster = new HaCluster(lab, List.of("a", "b"));
       lab.explained(
           () -> {
             libvirtJudgesHardwareAndDefinesNothing();
+            thePlaybookCreatesNothingWithoutAnAnswer();
             startTheGuestOnANewVolume();
             itsLeaseFileIsRemoved();
             itsImageIsRenamed();
             itMigratesWithItsDefinition();
             itIsStoppedAndFetched();
+            thePlaybookCreatesAGuestOnlyOnce();
             itGetsTheNetworkDiskOfAnotherGuest();
           });
     }
@@ -94,12 +112,14 @@ class OneHostPerGuestTest {
   private void itMigratesWithItsDefinition() {
     lab.sh("a", "virsh checkpoint-create-as web full; virsh checkpoint-create-as web daily");
     lab.virsh("b", "vol-path --pool default web.qcow2").failed();
+    String namesake = defineNamesake("b");
 
     assertThat(lab.leasehold("a", "migrate", "web").succeeded().output())
         .contains("guest web migrated to labb")
         .doesNotContain("stays defined");
     assertThat(definedOn("a")).isEmpty();
     assertThat(copyOn("a", "web.xml")).contains("web.qcow2");
+    assertThat(copyOn("b", "web.xml")).contains(namesake);
     assertThat(copyOn("a", "web.checkpoints")).contains("full", "daily");
     assertThat(lab.sh("b", "virsh list --autostart --name")).isEqualTo("web");
     assertThat(lab.sh("b", "virsh checkpoint-parent web daily")).isEqualTo("full");
@@ -108,14 +128,72 @@ class OneHostPerGuestTest {
   private void itIsStoppedAndFetched() {
     lab.destroy("b", "web");
     cluster.awaitState("web", "stopped");
+    String namesake = defineNamesake("a");
 
     assertThat(lab.leasehold("a", "migrate", "web").succeeded().output())
-        .contains("guest web moved from labb to laba");
+        .contains("guest web moved from labb to laba", namesake + " was put aside");
     assertThat(lab.sh("a", "virsh list --inactive --autostart --name")).isEqualTo("web");
     lab.awaitLog("b", "guest web has moved to host laba, so its definition here was put aside");
     assertThat(definedOn("b")).isEmpty();
-    assertThat(copyOn("b", "web.xml")).contains("web.qcow2");
+    assertThat(copyOn("b", "web.xml")).contains("volume='web.qcow2'");
     lab.start("a", "web").succeeded();
+  }
+
+  /** Defines the guest anew, as a careless playbook would, and returns the new UUID. */
+  private String defineNamesake(String host) {
+    lab.define(host, "web", IMAGE);
+    cluster.awaitReport(
+        host, "the namesake", it -> HaCluster.problems(it, "namesake", "guest").contains("web"));
+    return lab.sh(host, "virsh domuuid web");
+  }
+
+  /** The hosts have no cluster key yet, so they cannot read the records of guests. */
+  private void thePlaybookCreatesNothingWithoutAnAnswer() throws IOException {
+    String guide =
+        Files.readString(Path.of(System.getProperty("leasehold.root"), "docs/guide/ansible.md"));
+    Path directory = Files.createDirectory(lab.file("a", PLAYBOOKS));
+    Files.writeString(directory.resolve("site.yml"), guide.split("```(yaml)?\n", -1)[1]);
+    Files.writeString(directory.resolve("guest.xml.j2"), TEMPLATE);
+    String _ = lab.disk("golden.raw");
+
+    assertThat(play().failed().output()).contains(NO_ANSWER, "changed=0");
+    assertThat(lab.image("app.raw")).doesNotExist();
+  }
+
+  private void thePlaybookCreatesAGuestOnlyOnce() {
+    assertThat(playUntilAnswered()).contains("changed=3");
+    cluster.awaitState("app", "running");
+    lab.leasehold("a", "migrate", "app", "labb").succeeded();
+    cluster.awaitReport(
+        "a", "the new host", it -> HaCluster.guest(it, "app").path("host").asText().equals("labb"));
+
+    assertThat(playUntilAnswered()).contains("app is on labb", "changed=0");
+    assertThat(definedOn("a")).isEqualTo("web");
+    assertThat(cluster.processes("app")).containsExactly("b");
+  }
+
+  /** On a busy machine the daemon can be late, which the playbook takes for no answer. */
+  private String playUntilAnswered() {
+    LibvirtLab.Result result = play();
+    for (int retries = 0; retries < 3 && result.output().contains(NO_ANSWER); retries++) {
+      result = play();
+    }
+    return result.succeeded().output();
+  }
+
+  /** Runs the first playbook of the guide on host a. */
+  private LibvirtLab.Result play() {
+    return lab.on(
+        "a",
+        "sh",
+        "-ec",
+        """
+        cd %s
+        export PATH="%s:$PATH" HOME="$PWD" ANSIBLE_REMOTE_TMP="$PWD/tmp" ANSIBLE_PIPELINING=1
+        /usr/bin/ansible-playbook -i kvm1, -c local -u root site.yml \\
+          -e ansible_python_interpreter=/usr/bin/python3 -e images=%s
+        """
+            .formatted(PLAYBOOKS, lab.leasehold().getParent(), LibvirtLab.IMAGES));
   }
 
   private void itsImageIsRenamed() {

@@ -10,6 +10,7 @@ import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.Namesake;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.EnumMap;
@@ -52,6 +53,15 @@ final class HostFiles implements LocalDefinitions {
 
   List<Defined> allDefined() {
     return List.copyOf(definitions.values());
+  }
+
+  /** Returns the guest that is defined under a name, unless it has this UUID. */
+  Optional<Vm> otherCalled(String name, UUID guest) {
+    return definitions.values().stream()
+        .map(Defined::definition)
+        .filter(it -> it.name().equals(name) && !it.guest().uuid().equals(guest))
+        .map(SimDefinition::guest)
+        .findFirst();
   }
 
   void define(SimDefinition definition) {
@@ -110,6 +120,21 @@ final class HostFiles implements LocalDefinitions {
                     it.definition().guest().diskNames(),
                     it.written(),
                     it.hasAutostart()));
+  }
+
+  @Override
+  public Optional<Namesake> namesakeOf(GuestRecord guest) {
+    String name = guest.guest().name();
+    return otherCalled(name, guest.uuid())
+        .map(
+            other ->
+                new Namesake(
+                    guest,
+                    other.uuid(),
+                    find(other.uuid(), name).orElseThrow(),
+                    other.diskNames(),
+                    host.daemon().filter(it -> it.libvirt().hasProcess(other.uuid(), name)).isPresent(),
+                    false));
   }
 
   @Override

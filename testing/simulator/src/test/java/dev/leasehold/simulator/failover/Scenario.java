@@ -12,6 +12,7 @@ import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.Run;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Home;
+import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.ha.record.Policy;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Timing;
@@ -151,6 +152,7 @@ public final class Scenario implements World.Driver {
       case "wait" -> world.pass(Long.parseLong(rest.getFirst()) * World.SECOND);
       case "defined" -> rest.forEach(this::listDefinitions);
       case "home" -> rest.forEach(this::showHome);
+      case "namesakes" -> rest.forEach(name -> listNamesakes(host(name)));
       case "check" -> check(rest);
       case "storage" ->
           world
@@ -196,6 +198,7 @@ public final class Scenario implements World.Driver {
             value(options, "uuid-of").map(it -> definition(it).guest()),
             disks,
             options.contains("uefi"));
+    value(options, "disks-of").ifPresent(it -> guest.takeDisksOf(definition(it).guest()));
     Stream.of(Vm.Trait.values())
         .filter(it -> options.contains(optionOf(it)))
         .forEach(guest.traits()::add);
@@ -292,6 +295,17 @@ public final class Scenario implements World.Driver {
     heard.add(
         "%s is on %s, and its home is %s"
             .formatted(name, record.run().host(), world.records().homeOf(record)));
+  }
+
+  private void listNamesakes(FailoverHost host) {
+    List<GuestRecord> records =
+        world.guests().stream().flatMap(it -> it.stored().stream()).toList();
+    heard.add(
+        host
+            + " reports "
+            + Namesake.problems(records, host.machine(), host.files()::namesakeOf).stream()
+                .map(it -> it.kind().text() + " " + it.subject())
+                .toList());
   }
 
   private void listDefinitions(String name) {

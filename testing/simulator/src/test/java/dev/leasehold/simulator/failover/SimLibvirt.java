@@ -167,6 +167,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
         || daemon.watch().member().isEmpty()) {
       throw new IOException("the migration cannot begin");
     }
+    requireFreeName(source.definition());
     byHand(source.guest(), () -> migrate(source, isPersistent, last));
   }
 
@@ -359,6 +360,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     if (processes.stream().anyMatch(it -> it.guest().uuid().equals(guest.uuid()))) {
       throw new IOException("the guest has a process here");
     }
+    requireFreeName(definition);
     for (FirmwareKind kind : guest.firmwareKinds()) {
       if (!host.files().firmwareOf(guest.uuid()).containsKey(kind)) {
         host.files().writeFirmware(guest.uuid(), kind, 0);
@@ -379,6 +381,12 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     process.onEnd(() -> hasExited(qemu));
     world.driver().ambush(host, guest);
     return qemu;
+  }
+
+  private void requireFreeName(SimDefinition definition) throws IOException {
+    if (host.files().otherCalled(definition.name(), definition.guest().uuid()).isPresent()) {
+      throw new IOException("a domain of that name exists already with another UUID");
+    }
   }
 
   /** Has the gate admit a process, and runs the rest of its start. A failure ends the process. */

@@ -27,6 +27,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The truth about one guest, which no host sees, and the checks against it:
@@ -44,7 +45,8 @@ import java.util.stream.Collectors;
  *       run, changes nothing in that.
  *   <li>{@code was-written}: no failover starts a guest whose disk a command has had for itself.
  *   <li>{@code lost-definition}: a daemon undefines a guest only on a host that a failover has left
- *       or tried, and never where the guest runs.
+ *       or tried, and never where the guest runs. It also undefines a namesake that has never run,
+ *       while the guest with those disks is being restarted.
  *   <li>{@code leftover}: a host that has lost a guest in a failover does not keep its unchanged
  *       definition.
  *   <li>{@code wrong-home}: a record changes the guest's home exactly if a person has moved the
@@ -179,6 +181,16 @@ final class Vm {
 
   List<Disk> disks() {
     return disks;
+  }
+
+  /** Gives this new guest the disks of another one, as a playbook does that misses that guest. */
+  void takeDisksOf(Vm other) {
+    disks.clear();
+    disks.addAll(other.disks);
+  }
+
+  private Stream<Vm> othersOnItsDisks() {
+    return world.guests().stream().filter(it -> it.number != number && it.disks.equals(disks));
   }
 
   List<String> diskNames() {
@@ -395,6 +407,9 @@ final class Vm {
                 + qemu.definition().name()
                 + (firmwareKinds.isEmpty() ? "" : " with " + firmwareOn(qemu.host())));
     running().ifPresent(old -> scheduler.fail("runs-twice", old + " and " + qemu));
+    othersOnItsDisks()
+        .flatMap(it -> it.running().stream())
+        .forEach(other -> scheduler.fail("runs-twice", other + " and " + qemu));
     checkFirmware(qemu);
     if (how == Start.RESTART) {
       if (intent == Intent.STOPPED) {
@@ -505,6 +520,9 @@ final class Vm {
   }
 
   void isUndefinedByDaemon(FailoverHost host) {
+    if (last.isEmpty() && othersOnItsDisks().anyMatch(it -> it.name.equals(name) && it.claims > 0)) {
+      return;
+    }
     world.count("leftover: removed");
     if (!mayUndefine.contains(host) || running().filter(it -> it.host().equals(host)).isPresent()) {
       world.scheduler().fail("lost-definition", name + " is undefined on " + host);
