@@ -45,6 +45,19 @@ class DomainStatusTest {
   }
 
   @Test
+  void onlyTheOpenChannelOfTheGuestAgentCounts() {
+    assertThat(hasAgent("name='org.qemu.guest_agent.0' state='connected'")).isTrue();
+    assertThat(hasAgent("name='org.qemu.guest_agent.0' state='disconnected'")).isFalse();
+    assertThat(hasAgent("name='com.redhat.spice.0' state='connected'")).isFalse();
+  }
+
+  private static boolean hasAgent(String target) {
+    String channel = "<channel type='unix'><target type='virtio' " + target + "/></channel>";
+    String xml = recorded("9-commit").domainXml().replace("</devices>", channel + "</devices>");
+    return Domain.parse(xml, GOLDEN).orElseThrow().has(Domain.Feature.CONNECTED_AGENT);
+  }
+
+  @Test
   void aMutatedStatusFileIsRefusedOrUnderstood() throws IOException {
     Fuzzer.bytes(
         "status",
