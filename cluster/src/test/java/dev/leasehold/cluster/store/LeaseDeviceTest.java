@@ -200,8 +200,8 @@ class LeaseDeviceTest {
 
     // The second of each pair goes on into the next index, or from the end to the beginning.
     List<Long> origins = new ArrayList<>();
-    for (int home : List.of(15_999, 19_999)) {
-      for (String disk : twoAt(layout, home)) {
+    for (int firstSlot : List.of(15_999, 19_999)) {
+      for (String disk : twoAt(layout, firstSlot)) {
         add(disk);
         try (BlockStore area = storage.openReadOnly(device() + "/" + lease(disk), LONG)) {
           origins.add(area.origin() / MIB);
@@ -711,11 +711,11 @@ class LeaseDeviceTest {
     return Name.of(LeaseName.ofPath(disk));
   }
 
-  /** Two disks whose leases have this home. */
-  private static List<String> twoAt(DeviceLayout layout, int home) {
+  /** Two disks whose leases have this first slot. */
+  private static List<String> twoAt(DeviceLayout layout, int firstSlot) {
     return IntStream.iterate(0, i -> i + 1)
         .mapToObj(i -> "/d" + i)
-        .filter(disk -> layout.home(lease(disk)) == home)
+        .filter(disk -> layout.firstSlot(lease(disk)) == firstSlot)
         .limit(2)
         .toList();
   }

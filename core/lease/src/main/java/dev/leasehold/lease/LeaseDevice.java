@@ -158,8 +158,8 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
    * Finds the slot of a name. Unless the caller holds the guard, the result may be stale at once.
    */
   public OptionalInt find(Name lease) throws LeaseException {
-    int home = layout.home(lease);
-    OptionalInt near = slotOf(lease, names(home, PAGE / RindexEntry.SIZE), home);
+    int firstSlot = layout.firstSlot(lease);
+    OptionalInt near = slotOf(lease, names(firstSlot, PAGE / RindexEntry.SIZE), firstSlot);
     return near.isPresent() ? near : slotOf(lease, names(), 0);
   }
 
@@ -236,15 +236,15 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
   }
 
   /**
-   * Picks the first unused or cleared slot, starting at the name's home slot. A slot that already
+   * Picks the first unused or cleared slot, starting at the name's first slot. A slot that already
    * has this lease is preferred: its creation was interrupted, or the index has lost its entry.
    */
   private int slotFor(Name lease, List<Name> names) throws LeaseException {
-    int home = layout.home(lease);
+    int firstSlot = layout.firstSlot(lease);
     List<Integer> cleared = new ArrayList<>();
     boolean hasRoom = names.stream().anyMatch(Name::isEmpty);
     for (int i = 0; hasRoom && i < layout.slots() && cleared.size() < MAX_SKIPPED_SLOTS; i++) {
-      int slot = (home + i) % layout.slots();
+      int slot = (firstSlot + i) % layout.slots();
       LeaderRecord leader = leader(slot);
       boolean isOwn =
           isValid(leader) && !leader.isCleared() && leader.resourceName().sameName(lease);

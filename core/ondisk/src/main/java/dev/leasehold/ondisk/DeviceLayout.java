@@ -84,7 +84,7 @@ public record DeviceLayout(Name lockspace, Geometry geometry, int slots) {
   /**
    * The preferred slot of a name. If that slot is taken, the name normally gets the next free one.
    */
-  public int home(Name lease) {
+  public int firstSlot(Name lease) {
     int hash = 0;
     for (byte letter : lease.withoutResidue().bytes()) {
       hash = 31 * hash + letter;

@@ -84,9 +84,9 @@ final class AutostartRules {
    * with a definition. If there is no such host, any host with a definition does.
    */
   private static boolean isLeftToThisHost(GuestView view, GuestRecord record) {
-    String home = record.guest().definition().home();
+    String definedOn = record.guest().definition().definedOn();
     return !record.isForgotten()
-        && (home.isEmpty() || home.equals(view.host().settings().machine()))
+        && (definedOn.isEmpty() || definedOn.equals(view.host().settings().machine()))
         && record.run().end() != End.NONE
         && !record.wantsFailover()
         && record.guest().definition().presence() == Definition.Presence.TRANSIENT;

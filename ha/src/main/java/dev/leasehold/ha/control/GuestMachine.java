@@ -51,7 +51,7 @@ final class GuestMachine {
   /**
    * How long after its join a host waits for libvirt to say why a guest has ended. Afterwards the
    * guest is recorded as stopped on purpose, because the other hosts would restart it once {@link
-   * RestartRules#HOME_FIRST} is over.
+   * RestartRules#OWN_HOST_FIRST} is over.
    */
   private static final Duration CAUSE_OF_END = Duration.ofSeconds(30);
 

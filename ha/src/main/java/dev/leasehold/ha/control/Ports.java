@@ -69,7 +69,7 @@ public record Ports(
      * Whether a guest ran on this very machine. A clone may have the same machine id, but not a
      * host id of this machine.
      */
-    boolean isHomeOf(GuestRecord guest, Member me) {
+    boolean isHostOf(GuestRecord guest, Member me) {
       Member ran = guest.run().member();
       return guest.isUnderHostId(machine, me)
           || (guest.run().machine().equals(machine)

@@ -64,7 +64,7 @@ import java.util.Optional;
  */
 final class RestartRules {
   /** For this long, a host that may be coming back has the first right to restart its guests. */
-  static final Duration HOME_FIRST = Duration.ofSeconds(60);
+  static final Duration OWN_HOST_FIRST = Duration.ofSeconds(60);
 
   /**
    * How long a host that is a {@linkplain GuestView.Turn#isPoorChoice poor choice} leaves a guest
@@ -368,7 +368,7 @@ final class RestartRules {
   private boolean isLeftToItsHost() {
     Liveness liveness = liveness();
     End end = record.run().end();
-    if (isAtHome() || record.tried() || liveness == Liveness.FENCED || end.isMaintenance()) {
+    if (isSameHost() || record.tried() || liveness == Liveness.FENCED || end.isMaintenance()) {
       return false;
     }
     Duration later = Duration.ofSeconds((long) record.run().fireTimeout() - host.fireTimeout());
@@ -378,7 +378,7 @@ final class RestartRules {
     if (view.isFromThisMachine(record)) {
       return false;
     }
-    if (hasJoinedWithin(HOME_FIRST, view)) {
+    if (hasJoinedWithin(OWN_HOST_FIRST, view)) {
       return true;
     }
     boolean mayBeBack =
@@ -386,7 +386,7 @@ final class RestartRules {
             || liveness == Liveness.REPLACED
             || liveness == Liveness.LEFT
             || cluster().isAlive(record.run().machine());
-    return mayBeBack && !host.isOver(downtime.since(), HOME_FIRST);
+    return mayBeBack && !host.isOver(downtime.since(), OWN_HOST_FIRST);
   }
 
   /** Whether this host has only just joined the lease store. */
@@ -417,7 +417,7 @@ final class RestartRules {
               "a guest with its UUID has a process here; if that is a suspended old copy, end it"
                   + " with \"kill -9\", because \"virsh destroy\" lets it write to the disks"));
     }
-    if (record.run().end() == End.HOST_SHUTDOWN && isAtHome() && found.leases().coversAll(record)) {
+    if (record.run().end() == End.HOST_SHUTDOWN && isSameHost() && found.leases().coversAll(record)) {
       return Optional.empty(); // This is no failover, but only what libvirt-guests would do.
     }
     if (!view.isFromThisMachine(record) && found.policies().ofThisHost().drained()) {
@@ -433,7 +433,7 @@ final class RestartRules {
             || record.isUnderHostId(host.settings().machine(), hosts().me())
             || record.tried();
     Veto.Loss loss =
-        new Veto.Loss(paused.isPresent(), isAtHome(), found.leases().coversAll(record), hasEnded);
+        new Veto.Loss(paused.isPresent(), isSameHost(), found.leases().coversAll(record), hasEnded);
     return Veto.of(record, loss, host.now())
         .map(veto -> vetoed(veto, paused))
         .or(this::forFirmware);
@@ -485,7 +485,7 @@ final class RestartRules {
   /** Holds back a guest that does not fit. A guest that ran on this host fits, as it did before. */
   private Optional<Decision> forRoom() {
     long room = Math.max(0, view.turn().room());
-    if (isAtHome() || record.guest().memory() <= room) {
+    if (isSameHost() || record.guest().memory() <= room) {
       return Optional.empty();
     }
     boolean mayFit = view.turn().areStartsInProgress() && downtime.blockedSince().isEmpty();
@@ -494,7 +494,7 @@ final class RestartRules {
 
   /** Passes over a guest for which the placement has found a better host. */
   private Optional<Decision> forBetterHost(Examination found) {
-    if (isAtHome() || targetOfDrain(found).isPresent()) {
+    if (isSameHost() || targetOfDrain(found).isPresent()) {
       return Optional.empty();
     }
     if (view.turn().takesReservedRoom()) {
@@ -564,8 +564,8 @@ final class RestartRules {
     return Decision.of(next.isDown() ? FAILED : FAILING_OVER, reason, details).during(next);
   }
 
-  private boolean isAtHome() {
-    return host.settings().isHomeOf(record, hosts().me());
+  private boolean isSameHost() {
+    return host.settings().isHostOf(record, hosts().me());
   }
 
   private Liveness liveness() {

@@ -195,7 +195,7 @@ final class Starter {
 
   private GuestStarts.Origin originOf(GuestRecord lost, Member me) {
     String machine = ports.settings().machine();
-    if (!ports.settings().isHomeOf(lost, me)
+    if (!ports.settings().isHostOf(lost, me)
         || lost.leftovers().wasRemoved(machine, definitionOf(lost))) {
       return GuestStarts.Origin.OTHER_HOST;
     }

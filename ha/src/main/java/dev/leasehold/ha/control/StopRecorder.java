@@ -88,7 +88,7 @@ final class StopRecorder {
   /** Whether this host may have something to add to a record. */
   boolean isConcernedWith(GuestRecord record) {
     return isOwnRun(record)
-        || isAwayFromHome(record)
+        || hasLeftItsDefinitionHere(record)
         || hasOwnFirmware(record)
         || ((record.firmware().isPresent() || record.isDeleted())
             && isOver(record)
@@ -111,9 +111,9 @@ final class StopRecorder {
    * Whether a guest has left this host without its definition, as after a plain {@code virsh
    * migrate}, and was stopped elsewhere. Its last host has then written all that it is going to.
    */
-  private boolean isAwayFromHome(GuestRecord record) {
+  private boolean hasLeftItsDefinitionHere(GuestRecord record) {
     return !isOwnRun(record)
-        && record.guest().definition().home().equals(ports.settings().machine())
+        && record.guest().definition().definedOn().equals(ports.settings().machine())
         && record.guest().definition().presence() == Definition.Presence.TRANSIENT
         && record.run().end() == End.ON_PURPOSE
         && record.firmware().map(FirmwareVersion::isFinal).orElse(true);
@@ -495,7 +495,7 @@ final class StopRecorder {
       RecordWithArchive kept, Optional<Definition.Local> defined) throws IOException {
     GuestRecord record = kept.record();
     Traits guest = record.guest();
-    if (isAwayFromHome(record)) {
+    if (hasLeftItsDefinitionHere(record)) {
       Definition known = guest.definition();
       return new RecordWithArchive(
           record.with(

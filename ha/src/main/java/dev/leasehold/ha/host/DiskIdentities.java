@@ -105,9 +105,9 @@ public final class DiskIdentities {
    * LogicalVolumes}.
    *
    * @param domain the definition that would be started
-   * @param isHome whether the guest ran on this host
+   * @param isSameHost whether the guest ran on this host
    */
-  public Optional<String> refusal(GuestRecord record, Domain domain, boolean isHome) {
+  public Optional<String> refusal(GuestRecord record, Domain domain, boolean isSameHost) {
     List<String> disks = GuestDisks.exclusive(domain);
     for (String disk : record.guest().disks()) {
       if (!disks.contains(disk)) {
@@ -124,7 +124,7 @@ public final class DiskIdentities {
           && !isHiddenFromDaemon(path)) {
         return Optional.of(path + " is missing on this host; mount or activate its storage");
       }
-      if (had.isPresent() && here.isPresent() && !had.get().isSame(here.get(), isHome)) {
+      if (had.isPresent() && here.isPresent() && !had.get().isSame(here.get(), isSameHost)) {
         return Optional.of(
             ("%s is not what the guest had: it was %s on host %s, and is %s on this host; mount the"
                     + " right storage there, or start the guest by hand if this one is meant")
@@ -155,13 +155,13 @@ public final class DiskIdentities {
   }
 
   /** Says why a medium cannot stay in its drive, as in {@code is missing}; empty if it can. */
-  Optional<String> faultOfMedium(GuestRecord record, String path, boolean isHome) {
+  Optional<String> faultOfMedium(GuestRecord record, String path, boolean isSameHost) {
     Optional<DiskIdentity> here = path.startsWith("/") ? medium(path) : Optional.empty();
     if (here.isEmpty()) {
       return isHiddenFromDaemon(path) ? Optional.empty() : Optional.of("is missing");
     }
     return among(record.guest().identities(), path)
-        .filter(had -> !had.isSame(here.get(), isHome))
+        .filter(had -> !had.isSame(here.get(), isSameHost))
         .map(_ -> "is another medium than the guest had");
   }
 

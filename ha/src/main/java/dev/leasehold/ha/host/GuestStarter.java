@@ -117,26 +117,26 @@ public record GuestStarter(
   public Restart prepare(RecordWithArchive kept, Origin origin, Optional<Instant> lostAt)
       throws IOException {
     GuestRecord record = kept.record();
-    boolean isHome = origin != Origin.OTHER_HOST;
+    boolean isSameHost = origin != Origin.OTHER_HOST;
     // A failover never uses "virsh start", which would restore stale memory saved on this host.
     RebootStart how = origin == Origin.REBOOT ? RebootStart.of(record) : RebootStart.CREATE;
-    Optional<DomainXml> edited = newerDefinition(record, isHome, lostAt);
-    StartPlan plan = StartPlan.of(kept, isHome, Path.of(config.diskLeaseDir()), edited);
+    Optional<DomainXml> edited = newerDefinition(record, isSameHost, lostAt);
+    StartPlan plan = StartPlan.of(kept, isSameHost, Path.of(config.diskLeaseDir()), edited);
     HostInventory inventory = new HostInventory();
-    Optional<FailoverObstacle> obstacle = new StartCheck(record, plan).obstacle(inventory, isHome);
+    Optional<FailoverObstacle> obstacle = new StartCheck(record, plan).obstacle(inventory, isSameHost);
     if (obstacle.isPresent()) {
       throw new IOException(obstacle.get().message());
     }
     List<DiskIdentity> data = DiskIdentities.recordedData(record, plan.domain());
-    if (isHome) {
-      LogicalVolumes.HOST.activateAtHome(data);
+    if (isSameHost) {
+      LogicalVolumes.HOST.activateOnSameHost(data);
     } else {
       LogicalVolumes.HOST.activate(data);
     }
     // This follows the activation, because a pool of logical volumes lists only the active ones.
     Destination here = new Destination(libvirt);
     here.refreshPools(plan.xml());
-    if (!isHome) {
+    if (!isSameHost) {
       define(record, plan, edited.isPresent());
       here.listSnapshots(kept).ifPresent(log::warn);
     }
@@ -229,10 +229,10 @@ public record GuestStarter(
    * attempt has written the definition since the guest was lost.
    */
   private static Optional<DomainXml> newerDefinition(
-      GuestRecord record, boolean isHome, Optional<Instant> lostAt) {
+      GuestRecord record, boolean isSameHost, Optional<Instant> lostAt) {
     String name = record.guest().name();
     Optional<Instant> changed = GuestFiles.changed(GuestFiles.defined(name));
-    boolean isNewer = isHome || lostAt.flatMap(lost -> changed.filter(lost::isBefore)).isPresent();
+    boolean isNewer = isSameHost || lostAt.flatMap(lost -> changed.filter(lost::isBefore)).isPresent();
     return LibvirtFiles.read(GuestFiles.DEFINITIONS, name)
         .filter(_ -> isNewer)
         .flatMap(xml -> DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8)));

@@ -152,7 +152,7 @@ final class LogicalVolumes {
    * Like {@link #activate}, for a guest that has last run on this host. Its active volumes are as
    * it has left them, so LVM is not asked about those.
    */
-  void activateAtHome(List<DiskIdentity> disks) throws IOException {
+  void activateOnSameHost(List<DiskIdentity> disks) throws IOException {
     activate(volumesAmong(disks).stream().filter(this::isInactive).toList());
   }
 

@@ -92,10 +92,10 @@ public final class StartCheck {
   /**
    * Returns the veto because of which a failover does not even ask libvirt to start the guest here.
    *
-   * @param isHome whether the guest ran on this host, which is assumed to still have what the guest
+   * @param isSameHost whether the guest ran on this host, which is assumed to still have what the guest
    *     needs
    */
-  public Optional<FailoverObstacle> obstacle(HostInventory host, boolean isHome) {
+  public Optional<FailoverObstacle> obstacle(HostInventory host, boolean isSameHost) {
     String name = record.guest().name();
     Optional<DomainStatus> process = host.process(name);
     if (process.isPresent()) {
@@ -103,7 +103,7 @@ public final class StartCheck {
           new FailoverObstacle(
               "a guest of that name is running or paused already", remedyFor(process.get())));
     }
-    if (isHome || refusal.isPresent()) {
+    if (isSameHost || refusal.isPresent()) {
       return refusal;
     }
     Optional<Namesake> namesake = host.namesakeOf(record);

@@ -48,13 +48,13 @@ public record StartPlan(
   /**
    * Plans the start of a guest on this host.
    *
-   * @param isHome whether the guest ran on this host
+   * @param isSameHost whether the guest ran on this host
    * @param leases the lease directory
    * @throws IOException if the archive is damaged
    */
-  public static StartPlan of(GuestStore.RecordWithArchive kept, boolean isHome, Path leases)
+  public static StartPlan of(GuestStore.RecordWithArchive kept, boolean isSameHost, Path leases)
       throws IOException {
-    return of(kept, isHome, leases, Optional.empty());
+    return of(kept, isSameHost, leases, Optional.empty());
   }
 
   /**
@@ -65,7 +65,7 @@ public record StartPlan(
    *     record
    */
   public static StartPlan of(
-      GuestStore.RecordWithArchive kept, boolean isHome, Path leases, Optional<DomainXml> edited)
+      GuestStore.RecordWithArchive kept, boolean isSameHost, Path leases, Optional<DomainXml> edited)
       throws IOException {
     GuestRecord record = kept.record();
     DiskIdentities here = new DiskIdentities(leases);
@@ -90,7 +90,7 @@ public record StartPlan(
           edited.filter(it -> it.hasEmpty(medium.drive())).isPresent()
               && defined.filter(it -> !it.hasEmpty(medium.drive())).isPresent();
       Optional<String> fault =
-          here.faultOfMedium(record, medium.name(), isHome)
+          here.faultOfMedium(record, medium.name(), isSameHost)
               .or(() -> Optional.of("was ejected by hand").filter(_ -> isEjectedByHand));
       if (fault.isPresent()) {
         xml = xml.ejecting(medium.drive());
@@ -103,7 +103,7 @@ public record StartPlan(
 
     // The next "virsh start" would fail with a medium that is missing.
     for (Medium medium : defined.map(it -> it.media(POOLS_BESIDE)).orElse(List.of())) {
-      if (here.faultOfMedium(record, medium.name(), isHome).isPresent()) {
+      if (here.faultOfMedium(record, medium.name(), isSameHost).isPresent()) {
         defined = defined.map(it -> it.ejecting(medium.drive()));
         persistent = defined.map(DomainXml::text);
       }
@@ -113,8 +113,8 @@ public record StartPlan(
     Optional<String> refusal =
         new SymbolicLinks(leases)
             .refusal(domain, record.guest().paths())
-            .or(() -> here.refusal(record, domain, isHome))
-            .or(() -> isHome ? Optional.empty() : FirmwareState.conflict(domain));
+            .or(() -> here.refusal(record, domain, isSameHost))
+            .or(() -> isSameHost ? Optional.empty() : FirmwareState.conflict(domain));
     return new StartPlan(xml.text(), domain, persistent, List.copyOf(leftOut), ejects, refusal);
   }
 

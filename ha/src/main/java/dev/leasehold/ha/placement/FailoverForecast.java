@@ -54,7 +54,7 @@ public final class FailoverForecast {
 
   /** Returns the choice for a guest that cannot fail over, or that its host has not checked. */
   private static Optional<Choice> stays(GuestRecord guest, boolean isFenced, FailoverFacts facts) {
-    Optional<FailoverObstacle> obstacle = obstacleAtHome(guest, isFenced, facts);
+    Optional<FailoverObstacle> obstacle = obstacleAtSource(guest, isFenced, facts);
     if (obstacle.isPresent()) {
       return Optional.of(Choice.nowhere(guest, obstacle.get(), false));
     }
@@ -68,7 +68,7 @@ public final class FailoverForecast {
    *
    * @param isFenced whether another host would fence the guest's host
    */
-  static Optional<FailoverObstacle> obstacleAtHome(
+  static Optional<FailoverObstacle> obstacleAtSource(
       GuestRecord guest, boolean isFenced, FailoverFacts facts) {
     boolean isPaused =
         facts.policyOf(guest).pauseAt(facts.now()).isPresent()

@@ -37,7 +37,7 @@ public final class FailoverPlan {
     lost.forEach(guest -> known.add(guest.uuid()));
     List<GuestRecord> leaving =
         lost.stream()
-            .filter(guest -> FailoverForecast.obstacleAtHome(guest, true, facts).isEmpty())
+            .filter(guest -> FailoverForecast.obstacleAtSource(guest, true, facts).isEmpty())
             .toList();
     placement.of(leaving).forEach(choice -> choices.put(choice.guest().uuid(), choice));
   }

@@ -29,11 +29,11 @@ public enum Veto {
   /**
    * The circumstances in which a guest is lost, or would be.
    *
-   * @param isAtHome whether the guest is to be started on the host on which it ran
+   * @param isSameHost whether the guest is to be started on the host on which it ran
    * @param hasAllLeases whether no other guest has had one of its leases since
    * @param isHostOff whether the guest is known to have ended, even without a watchdog
    */
-  public record Loss(boolean isPaused, boolean isAtHome, boolean hasAllLeases, boolean isHostOff) {}
+  public record Loss(boolean isPaused, boolean isSameHost, boolean hasAllLeases, boolean isHostOff) {}
 
   /** Returns the first rule that forbids the failover of a guest. */
   public static Optional<Veto> of(GuestRecord record, Loss loss, Instant now) {
@@ -48,7 +48,7 @@ public enum Veto {
     if (!record.isConsistent() || !loss.hasAllLeases()) {
       return Optional.of(DISKS_CHANGING);
     }
-    if (!loss.isAtHome() && !record.guest().bound().isEmpty()) {
+    if (!loss.isSameHost() && !record.guest().bound().isEmpty()) {
       return Optional.of(BOUND);
     }
     if (!record.run().watchdog() && !loss.isHostOff()) {

@@ -17,7 +17,7 @@ import java.util.Optional;
  * @param autostart whether the guest has autostart enabled, on whichever host that was done
  * @param hasAutostartThere whether libvirt had autostart enabled on the host of the recorded run
  * @param presence whether that host has a definition of the guest
- * @param home the machine on which the guest last ran with a definition; empty if there is none
+ * @param definedOn the machine on which the guest last ran with a definition; empty if there is none
  * @param deleted since when the guest has been stopped without a definition on that machine
  * @param hardware the newest hardware that the guest was given
  * @param written when the first definition with that hardware was written. A definition with other
@@ -31,7 +31,7 @@ public record Definition(
     boolean autostart,
     boolean hasAutostartThere,
     Presence presence,
-    String home,
+    String definedOn,
     Optional<Instant> deleted,
     Hardware hardware,
     Instant written,
@@ -106,7 +106,7 @@ public record Definition(
           autostart,
           false,
           wasHere ? Presence.UNDEFINED : Presence.TRANSIENT,
-          home,
+          definedOn,
           Optional.empty(),
           hardware,
           written,
@@ -137,7 +137,7 @@ public record Definition(
         autostart,
         hasAutostartThere,
         presence,
-        home,
+        definedOn,
         Optional.of(time),
         hardware,
         written,
@@ -158,7 +158,7 @@ public record Definition(
             autostart,
             hasAutostartThere,
             there ? Presence.DEFINED : presence,
-            home,
+            definedOn,
             Optional.empty(),
             hardware,
             written,
@@ -173,7 +173,7 @@ public record Definition(
         autostart,
         hasAutostartThere,
         presence,
-        home,
+        definedOn,
         deleted,
         hardware,
         written,
@@ -188,7 +188,7 @@ public record Definition(
         autostart,
         hasAutostartThere,
         presence,
-        home,
+        definedOn,
         deleted,
         hardware,
         written,
@@ -207,7 +207,7 @@ public record Definition(
         .put("autostart", autostart)
         .put("marked", hasAutostartThere)
         .put("presence", presence)
-        .put("home", home)
+        .put("home", definedOn) // Version 0.4.0 needs this key, which is not about a Home.
         .putAll("deleted", deleted.stream().toList())
         .putAll("hardware", hardware.parts())
         .put("defined", written)

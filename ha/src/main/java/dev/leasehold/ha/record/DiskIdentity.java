@@ -44,19 +44,19 @@ public record DiskIdentity(String path, String type, String id, long inode, bool
    * Whether this host has the very same data at the path.
    *
    * @param here what the path leads to on this host
-   * @param isHome whether this identity was taken on this host, too
+   * @param isSameHost whether this identity was taken on this host, too
    */
-  public boolean isSame(DiskIdentity here, boolean isHome) {
+  public boolean isSame(DiskIdentity here, boolean isSameHost) {
     if (!isFile() || !here.isFile()) {
       return type.equals(here.type)
           && ((id.isEmpty() || here.id.isEmpty())
-              ? (isHome || type.equals(MEDIUM))
+              ? (isSameHost || type.equals(MEDIUM))
               : id.equals(here.id));
     }
     boolean isSameInode = inode == here.inode || inode == 0 || here.inode == 0;
     if (isLocal() || here.isLocal()) {
       // A file server sees its export as local. Cloned hosts have equal UUIDs and inode numbers.
-      boolean isOneMachine = (withLeases && here.withLeases) || (isHome && type.equals(here.type));
+      boolean isOneMachine = (withLeases && here.withLeases) || (isSameHost && type.equals(here.type));
       return isOneMachine && isSameInode && !hasOtherId(here);
     }
     if (Sharing.of(type) == Sharing.UNKNOWN && type.equals(here.type)) {

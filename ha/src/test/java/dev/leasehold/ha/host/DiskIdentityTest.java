@@ -37,8 +37,8 @@ class DiskIdentityTest {
     "that device on its own host,       device - 0 false, device - 0 false, true,  true",
     "a file in the place of a device,   device w 0 false, nfs4 a 12 true,  false, false",
   })
-  void compares(String what, String had, String here, boolean isHome, boolean isSame) {
-    assertThat(identity(had).isSame(identity(here), isHome)).as(what).isEqualTo(isSame);
+  void compares(String what, String had, String here, boolean isSameHost, boolean isSame) {
+    assertThat(identity(had).isSame(identity(here), isSameHost)).as(what).isEqualTo(isSame);
   }
 
   @Test

@@ -97,7 +97,7 @@ class LogicalVolumesTest {
       assertThat(obstacle(WEB)).contains("may be outdated", cause);
       assertThatThrownBy(() -> volumes.activate(WEB)).hasMessageContaining(cause);
     }
-    volumes.activateAtHome(WEB);
+    volumes.activateOnSameHost(WEB);
     assertThat(changes).isEmpty();
   }
 

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * A guest crashes, and its restart at home hangs. The other host must start the guest, and the
+ * A guest crashes, and its restart on the same host hangs. The other host must start the guest, and the
  * start that hung must not become a second QEMU when it continues. Run by name only.
  */
 @NeedsRoot

@@ -66,7 +66,7 @@ class LibvirtFaultsTest {
 
     cluster.kill("TERM", "terminated");
 
-    assertThat(awaitRestartAtHome("terminated")).contains("leasehold ha terminated off");
+    assertThat(awaitRestartOnSameHost("terminated")).contains("leasehold ha terminated off");
     for (String guest : List.of("destroyed", "off")) {
       assertThat(cluster.events("a", guest)).isEmpty();
       assertThat(cluster.processes(guest)).isEmpty();
@@ -86,7 +86,7 @@ class LibvirtFaultsTest {
 
       cluster.kill("KILL", "unlogged");
 
-      awaitRestartAtHome("unlogged");
+      awaitRestartOnSameHost("unlogged");
     } finally {
       lab.sh("a", "umount --lazy " + QEMU_LOGS);
     }
@@ -297,7 +297,7 @@ class LibvirtFaultsTest {
   }
 
   /** Waits until host a has restarted a crashed guest, and returns the line of that event. */
-  private String awaitRestartAtHome(String guest) {
+  private String awaitRestartOnSameHost(String guest) {
     String restart = cluster.awaitEvent("a", "guest_restarted", guest);
     assertThat(cluster.events("a", guest)).containsExactly("guest_crashed", "guest_restarted");
     assertThat(cluster.processes(guest)).containsExactly("a");
