@@ -173,6 +173,13 @@ public record ClusterSettings(
     return new ClusterSettings(values, fireTimeoutBeforeFast, number, mutes);
   }
 
+  /** Returns these settings without the keys that version 0.4.0 does not know. */
+  public ClusterSettings withoutNewerKeys() {
+    Map<Key, String> known = new HashMap<>(values);
+    known.keySet().removeAll(List.of(Key.RESTART_WAIT, Key.MEMORY_OVERCOMMIT));
+    return new ClusterSettings(known, fireTimeoutBeforeFast, serial, mutes);
+  }
+
   /** Returns these settings with other mutes. */
   public ClusterSettings withMutes(List<Mute> others) {
     return new ClusterSettings(values, fireTimeoutBeforeFast, serial, others);

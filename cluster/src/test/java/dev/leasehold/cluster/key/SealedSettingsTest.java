@@ -70,6 +70,14 @@ class SealedSettingsTest {
   }
 
   @Test
+  void anUpgradedHostTakesTheKeysThatItsOldDaemonHasLeftOut() throws Exception {
+    ClusterSettings wanted = ON.with(Key.MEMORY_OVERCOMMIT, Optional.of("150"));
+    ClusterSettings set = host.change(ON, wanted, Instant.EPOCH);
+    assertThat(host.acceptedOver(ON.withSerial(set.serial())).settings()).isEqualTo(set);
+    assertRefused(ON.withSerial(set.serial() + 1), "older");
+  }
+
+  @Test
   void aMuteCountsOnlyInTheNewestSealedRecord() throws Exception {
     List<Mute> mutes =
         List.of(new Mute(ProblemKind.GUEST_DOWN, "web 1", Severity.CRITICAL, -7, Instant.EPOCH));
