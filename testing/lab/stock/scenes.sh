@@ -106,6 +106,8 @@ scene_confined() { # A process under the AppArmor profile of web1 tries what an 
 
 scene_patch_day() { # One host after the other is drained from kvm1, is rebooted, and gets its guests back.
   local host guest
+  # The snapshot has only the memory, because a snapshot of the disk would move the counters that the NAS watches.
+  on kvm2 virsh snapshot-create-as db2 before-patch --live --memspec /var/lib/libvirt/images/db2.memory --diskspec /mnt/share/images/db2.qcow2,snapshot=no
   await_offers
   for host in kvm1 kvm2; do
     on kvm1 leasehold drain $host
@@ -123,6 +125,8 @@ scene_patch_day() { # One host after the other is drained from kvm1, is rebooted
       on kvm1 leasehold home
     fi
   done
+  prints kvm2 'virsh snapshot-current db2 --name' before-patch || fail 'db2 has lost its snapshot'
+  on kvm2 virsh snapshot-delete db2 before-patch --metadata
   on kvm1 leasehold status >patched || true # The alarms are judged after the scene.
   ! grep 'away from' patched || fail 'status names a guest that is away'
   for guest in "${guests[@]}"; do

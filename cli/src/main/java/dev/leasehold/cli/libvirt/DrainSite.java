@@ -17,6 +17,7 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.host.GuestFiles;
+import dev.leasehold.ha.host.ReturnCheck;
 import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.ha.maintenance.Drain;
 import dev.leasehold.ha.maintenance.Drain.HostedGuest;
@@ -69,6 +70,7 @@ final class DrainSite implements Drain.DrainPort {
   private final LeaseholdConfig config;
   private final ThisMachine machine;
   private final Terminal terminal;
+  private final ReturnCheck returns;
   private final Optional<GuestStore> store;
   private final HostConnections connections;
 
@@ -90,6 +92,7 @@ final class DrainSite implements Drain.DrainPort {
     this.config = config;
     this.machine = machine;
     this.terminal = terminal;
+    this.returns = new ReturnCheck(Virsh.at(config.libvirtUri()), HostPorts.clock()::bootNanos);
     this.connections = new HostConnections(config.maintenance(), machine.name());
     this.store =
         config.restarts().isOn() ? Optional.of(WritableGuests.of(config)) : Optional.empty();
@@ -340,6 +343,11 @@ final class DrainSite implements Drain.DrainPort {
   @Override
   public Optional<String> obstacleOn(HostedGuest guest, String host) {
     return moverOf(guest).obstacleOn(host);
+  }
+
+  @Override
+  public Optional<String> obstacleToReturn(HostedGuest guest, String host) {
+    return returns.obstacle(guest.uuid(), config.maintenance().uriOf(host));
   }
 
   @Override

@@ -52,6 +52,7 @@ final class GuestController {
   private final GuestLedger ledger;
   private final RunRecorder runs;
   private final StopRecorder stops;
+  private final SnapshotReturn parkedSnapshots;
   private final Examiner examiner;
   private final Starter starter;
   private final StartGate gate;
@@ -117,6 +118,7 @@ final class GuestController {
     this.ledger = new GuestLedger(uuid, note, ports, this::markDirtyAndWake);
     this.runs = new RunRecorder(ports, ledger, cluster, shared.slots());
     this.stops = new StopRecorder(ports, ledger, cluster, runs, shared.slots());
+    this.parkedSnapshots = new SnapshotReturn(ports, ledger, stops);
     this.examiner = new Examiner(ports, ledger);
     this.starter = new Starter(ports, ledger, cluster);
     this.leftover = new LeftoverRemoval(ports, ledger);
@@ -671,9 +673,14 @@ final class GuestController {
       throws IOException {
     switch (chosen.action()) {
       case NONE, KILL -> {}
-      case RECORD_RUN -> runs.follow(running.orElseThrow(), observed.leases());
+      case RECORD_RUN -> {
+        runs.follow(running.orElseThrow(), observed.leases());
+        parkedSnapshots.runIfDue();
+      }
       case RECORD_STOP -> {
-        if (!stops.record()) {
+        if (stops.record()) {
+          parkedSnapshots.runIfDue();
+        } else {
           comparisons.dueAt(ports.nanos() + RETRY_DELAY.toNanos());
         }
       }

@@ -31,6 +31,7 @@ final class GuestLedger {
   private final AtomicBoolean isLocked = new AtomicBoolean();
 
   private final Tasks.Signal unlocked;
+  private volatile boolean mayHaveParkedSnapshots;
 
   // This object's monitor guards the following fields.
   private Optional<GuestRecord> record = Optional.empty();
@@ -142,6 +143,15 @@ final class GuestLedger {
           }
           return kept.isPresent();
         });
+  }
+
+  /** Notes whether the guest's newest archive has a parked list of snapshots. */
+  void noteParking(GuestArchive archive) throws IOException {
+    mayHaveParkedSnapshots = archive.parking().isPresent();
+  }
+
+  boolean mayHaveParkedSnapshots() {
+    return mayHaveParkedSnapshots;
   }
 
   /** Work on the storage. */

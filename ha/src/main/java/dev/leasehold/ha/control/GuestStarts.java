@@ -78,6 +78,15 @@ public interface GuestStarts {
    */
   void startAfterOutage(String name, String images) throws IOException;
 
+  /**
+   * Gives libvirt a guest's parked list of snapshots, in place of any list from an earlier stay.
+   *
+   * @return a warning if libvirt has refused a snapshot
+   */
+  default Optional<String> restoreSnapshots(RecordWithArchive parked) throws IOException {
+    throw new IOException("this host has no snapshots");
+  }
+
   /** Enables the autostart of a persistent guest. */
   void enableAutostart(UUID guest) throws LibvirtException;
 

@@ -487,6 +487,7 @@ final class RunRecorder {
       Optional<LocalDefinitions.OpenFirmware> opened = Optional.empty();
       try {
         GuestProcess.Packed files = process.pack(ledger.archive(), withFirmware);
+        ledger.noteParking(files.archive());
         Packing next =
             new Packing(
                 version,

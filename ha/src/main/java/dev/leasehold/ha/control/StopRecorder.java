@@ -131,6 +131,20 @@ final class StopRecorder {
   }
 
   /**
+   * Whether a guest is defined and shut off on this host, and no host restarts it. The leases are
+   * read too, because the destination of a migration may be late with its record.
+   */
+  boolean isShutOffHere(GuestRecord record) throws IOException {
+    Optional<MembershipView> hosts = cluster.snapshot().map(ClusterSnapshot::hosts);
+    return isOwnRun(record)
+        && isOver(record)
+        && !record.wantsFailover()
+        && ports.definitions().find(ledger.uuid(), record.guest().name()).isPresent()
+        && hosts.isPresent()
+        && !LeaseEvidence.read(record, hosts.get(), ports.cluster()).inUse();
+  }
+
+  /**
    * Records what has changed.
    *
    * @return false if something is left that has to be tried again in a moment
@@ -206,6 +220,7 @@ final class StopRecorder {
     if (stored.isEmpty()) {
       return false;
     }
+    ledger.noteParking(stored.get().archive());
     Optional<GuestNote.Ending> ofRun =
         ending.filter(
             it ->

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.host;
 
-import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.libvirt.client.Libvirt;
@@ -57,12 +56,15 @@ public record Destination(Libvirt libvirt) {
    * @return a warning with the first refusal; the children of a refused snapshot are refused too
    */
   public Optional<String> listSnapshots(GuestStore.RecordWithArchive kept) throws IOException {
-    byte[] listed = kept.archive().xml(GuestArchive.SNAPSHOTS).orElse(new byte[0]);
+    return listSnapshots(kept.record(), kept.archive().snapshots());
+  }
+
+  Optional<String> listSnapshots(GuestRecord guest, SnapshotList list) throws LibvirtException {
     List<String> causes = new ArrayList<>();
-    for (SnapshotList.Snapshot snapshot : SnapshotList.parse(listed).snapshots()) {
+    for (SnapshotList.Snapshot snapshot : list.snapshots()) {
       try {
         libvirt.redefineSnapshot(
-            kept.record().uuid(),
+            guest.uuid(),
             DomainXml.withoutImpliedDevices(snapshot.xml()),
             snapshot.isCurrent());
       } catch (LibvirtException e) {
@@ -75,6 +77,6 @@ public record Destination(Libvirt libvirt) {
         .map(
             cause ->
                 "libvirt on this host does not list %d of the snapshots of guest %s, whose data is unchanged: %s"
-                    .formatted(causes.size(), kept.record().guest().name(), cause));
+                    .formatted(causes.size(), guest.guest().name(), cause));
   }
 }

@@ -259,6 +259,12 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
     return domain.nvram().filter(path -> VARIABLES.equals(path.getParent()));
   }
 
+  /** Whether a migration would keep all snapshots of the guest, if its record carried their list. */
+  public boolean canParkSnapshots() {
+    RecordedSnapshots all = RecordedSnapshots.of(SnapshotList.directoryOf(name), it -> it);
+    return all.leftOut().isEmpty() && !all.kept().reachesIntoVariables();
+  }
+
   /** The facts whose changes may reach the guest's record later ({@link GuestProcess#details}). */
   record Details(
       GuestFiles files,
@@ -281,6 +287,7 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
       Set<Feature> features,
       boolean isSuspended,
       boolean autostart,
+      Optional<String> parkingRequest,
       Optional<Instant> definitionChanged) {}
 
   Outline outline() {
@@ -294,6 +301,7 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
         domain().features().stream().filter(it -> it != Feature.CONNECTED_AGENT).sorted().toList(),
         status.isSuspended(),
         autostart(),
+        ParkingRequests.OF_HOST.find(uuid()),
         changed(defined(name)));
   }
 
@@ -316,9 +324,13 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
             ? trusted.vet(runningXml())
             : new Vetted(runningXml(), Optional.empty());
     boolean areForgeable = QemuUid.ofThisHost().isPresent();
+    Optional<String> parking = recorded.parking();
     RecordedSnapshots snapshots =
-        RecordedSnapshots.of(
-            SnapshotList.directoryOf(name), listed -> areForgeable ? trusted.vet(listed) : listed);
+        parking.isPresent()
+            ? new RecordedSnapshots(recorded.snapshots(), List.of())
+            : RecordedSnapshots.of(
+                SnapshotList.directoryOf(name),
+                listed -> areForgeable ? trusted.vet(listed) : listed);
     String xml = running.xml().indentedText();
     Map<String, byte[]> parts = new HashMap<>();
     parts.put(GuestArchive.RUNNING, xml.getBytes(StandardCharsets.UTF_8));
@@ -326,6 +338,11 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
     if (!snapshots.kept().snapshots().isEmpty()) {
       parts.put(GuestArchive.SNAPSHOTS, snapshots.kept().toBytes());
     }
+    ParkingRequests.OF_HOST
+        .find(uuid())
+        .or(() -> parking)
+        .filter(_ -> snapshots.leftOut().isEmpty())
+        .ifPresent(it -> parts.put(GuestArchive.PARKED, it.getBytes(StandardCharsets.UTF_8)));
     List<String> leftOut = snapshots.leftOut().stream().map(GuestFiles::oneLine).toList();
     if (!leftOut.isEmpty()) {
       parts.put(GuestArchive.LEFT_OUT, String.join("\n", leftOut).getBytes(StandardCharsets.UTF_8));

@@ -10,6 +10,7 @@ import dev.leasehold.ha.control.GuestStarts;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.FailoverObstacle;
+import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.libvirt.GuestDisks;
@@ -19,6 +20,8 @@ import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.domain.DomainXml;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
+import dev.leasehold.libvirt.domain.SnapshotList;
+import dev.leasehold.libvirt.domain.TrustedDefinitions;
 import dev.leasehold.libvirt.domain.TrustedDefinitions.Vetted;
 import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.libvirt.leases.Guest;
@@ -71,6 +74,31 @@ public record GuestStarter(
   @Override
   public boolean hasLibvirtAnswered() {
     return watch.wasConnected();
+  }
+
+  @Override
+  public Optional<String> restoreSnapshots(RecordWithArchive parked) throws IOException {
+    GuestRecord record = parked.record();
+    GuestArchive archive = parked.archive();
+    String name = record.guest().name();
+    SnapshotList recorded = archive.snapshots();
+    // If the system disk takes no copy, libvirt cannot store the list either, and it stays parked.
+    Path copy = new OldDefinitions(libvirt, state).keepSnapshots(name, recorded);
+    SnapshotList local =
+        new TrustedDefinitions(
+                archive.xml(GuestArchive.DEFINED).flatMap(DomainXml::parse),
+                archive.xml(GuestArchive.RUNNING).flatMap(DomainXml::parse))
+            .vet(SnapshotList.read(SnapshotList.directoryOf(name), GuestArchive.MAX_XML_BYTES));
+    SnapshotList wanted = recorded.withTakenSince(record.run().since(), local);
+    List<String> listed = libvirt.snapshotNames(record.uuid());
+    for (SnapshotList.Snapshot snapshot : local.snapshots().reversed()) {
+      if (!wanted.has(snapshot) && listed.contains(snapshot.name())) {
+        libvirt.forgetSnapshot(record.uuid(), snapshot.name());
+      }
+    }
+    return new Destination(libvirt)
+        .listSnapshots(record, wanted)
+        .map(warning -> warning + "; the whole list is in " + copy);
   }
 
   @Override

@@ -123,6 +123,22 @@ public record OldDefinitions(Libvirt libvirt, Path state) {
         : Optional.of(new ReplacedFile(GuestFiles.defined(name), keep(name + ".xml", old.get())));
   }
 
+  /**
+   * Keeps copies of this host's list of a guest's snapshots and of the list that is to replace it,
+   * and returns the path of the latter.
+   */
+  Path keepSnapshots(String name, SnapshotList next) throws IOException {
+    SnapshotList own = SnapshotList.read(SnapshotList.directoryOf(name), GuestArchive.MAX_XML_BYTES);
+    if (!own.snapshots().stream().allMatch(next::has)) {
+      Path _ = keep(name + ".snapshots", textOf(own));
+    }
+    return keep(name + ".snapshots", textOf(next));
+  }
+
+  private static String textOf(SnapshotList list) {
+    return String.join("\n", list.snapshots().stream().map(SnapshotList.Snapshot::xml).toList());
+  }
+
   /** Returns the directory in which libvirt keeps the metadata of a guest's checkpoints. */
   public static Path checkpointsOf(String guest) {
     return Path.of("/var/lib/libvirt/qemu/checkpoint", guest);

@@ -70,6 +70,9 @@ public final class Drain {
     /** Asks the libvirt of a host why it might not start a guest that has no record. */
     Optional<String> obstacleOn(HostedGuest guest, String host);
 
+    /** Says why this host would refuse a guest once that guest has been on another host. */
+    Optional<String> obstacleToReturn(HostedGuest guest, String host);
+
     /** Reads what is known of all guests and hosts; empty in a cluster without HA. */
     Optional<FailoverFacts> facts() throws IOException;
 
@@ -149,12 +152,28 @@ public final class Drain {
     List<Step> steps = plan(guests, request(Set.of()), Optional.empty());
     List<String> staying = new ArrayList<>();
     for (int i = 0; i < guests.size(); i++) {
+      warnOfNoReturn(guests.get(i), steps.get(i));
       port.report(guests.get(i), forecast(steps.get(i)));
       if (steps.get(i) instanceof Stay) {
         staying.add(guests.get(i).name());
       }
     }
     return staying.stream().sorted().toList();
+  }
+
+  private void warnOfNoReturn(HostedGuest guest, Step step) {
+    Optional<String> destination =
+        switch (step) {
+          case Migrate move -> Optional.of(move.host());
+          case MoveCold move -> Optional.of(move.host());
+          case Stay _ -> Optional.empty();
+        };
+    destination
+        .flatMap(
+            host ->
+                port.obstacleToReturn(guest, host)
+                    .map(it -> "could not come back from %s to this host: %s".formatted(host, it)))
+        .ifPresent(warning -> port.report(guest, warning));
   }
 
   private static String forecast(Step step) {
@@ -232,6 +251,7 @@ public final class Drain {
                 ? new Stay(Optional.empty(), cause, false)
                 : plan(guest, request(Set.of()), Optional.of(cause));
       }
+      warnOfNoReturn(guest, step);
       if (port.isInterrupted()) {
         return "stays: " + INTERRUPTED;
       }

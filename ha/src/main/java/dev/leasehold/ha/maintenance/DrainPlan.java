@@ -181,6 +181,9 @@ final class DrainPlan {
       return new Stay(failure, request.connectionFault(), false);
     }
     Optional<String> cause = failure.or(mobility::obstacleToMigration);
+    if (record.isEmpty() || unknownTarget.isPresent()) {
+      cause = cause.or(() -> mobility.obstacleOfSnapshots(Optional.empty()));
+    }
     if (unknownTarget.isPresent()) {
       return toUnknownHost(guest, mobility, record.isPresent(), cause, unknownTarget.get());
     }
@@ -230,7 +233,7 @@ final class DrainPlan {
     }
     boolean ejects = best.target().isEmpty();
     Optional<String> cause =
-        noMigration.or(
+        noMigration.or(() -> mobility.obstacleOfSnapshots(choice.target())).or(
             () ->
                 Optional.of("host " + host + " lacks a CD that is in its drive")
                     .filter(_ -> ejects && mobility.has(Limit.REQUIRED_MEDIUM)));

@@ -7,15 +7,18 @@ import dev.leasehold.ha.host.Destination;
 import dev.leasehold.ha.host.DiskSuccession;
 import dev.leasehold.ha.host.GuestFiles;
 import dev.leasehold.ha.host.OldDefinitions;
+import dev.leasehold.ha.host.ParkingRequests;
 import dev.leasehold.ha.host.RemoteCheck;
 import dev.leasehold.ha.maintenance.Drain.HostedGuest;
 import dev.leasehold.ha.maintenance.Drain.LastCheck;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.DiskIdentity;
+import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Policy.Activation;
 import dev.leasehold.ha.record.Policy.HandOver;
 import dev.leasehold.lease.Clock;
@@ -123,6 +126,9 @@ public final class GuestMover {
 
   private boolean keepsStandby;
 
+  /** The guest's record with its list of snapshots, once that list is parked for this move. */
+  private Optional<RecordWithArchive> parked = Optional.empty();
+
   /**
    * Prepares the move of a guest that runs here.
    *
@@ -149,6 +155,20 @@ public final class GuestMover {
 
   /** Migrates the guest while it runs. */
   public Optional<String> migrate(String host, BooleanSupplier isCancelled) throws IOException {
+    Optional<String> failure;
+    try {
+      failure = transfer(host, isCancelled);
+    } finally {
+      ParkingRequests.OF_HOST.withdraw(uuid);
+    }
+    if (parked.isPresent()) {
+      String uri = failure.isEmpty() ? config.maintenance().uriOf(host) : config.libvirtUri();
+      awaitSnapshots(ports.libvirtAt().apply(uri), parked.get()).ifPresent(ports.warning());
+    }
+    return failure;
+  }
+
+  private Optional<String> transfer(String host, BooleanSupplier isCancelled) throws IOException {
     String uri = config.maintenance().uriOf(host);
     Libvirt there = ports.libvirtAt().apply(uri);
     try {
@@ -161,6 +181,10 @@ public final class GuestMover {
       new Destination(there).refreshPools(here.migratableXml(uuid));
       Optional<String> xml =
           isPersistent && hasOlderDefinition() ? Optional.of(definition()) : Optional.empty();
+      Optional<String> unparked = parkSnapshots(host, isCancelled);
+      if (unparked.isPresent()) {
+        return unparked;
+      }
       watch(
           here.migrate(uuid, uri, isPersistent, xml, config.maintenance().optionsFor(host)),
           host,
@@ -205,6 +229,75 @@ public final class GuestMover {
           : answerOf(host, request).filter(failure -> !failure.isEmpty());
     } finally {
       store.orElseThrow().change(source, it -> it.withActivation(Optional.empty()));
+    }
+  }
+
+  /**
+   * Has the daemon {@linkplain GuestArchive#PARKED park} the list of the guest's snapshots, and then
+   * removes that list from libvirt. Returns why the guest must not migrate.
+   */
+  private Optional<String> parkSnapshots(String host, BooleanSupplier isCancelled)
+      throws IOException {
+    if (record().isEmpty() || (parkedFor(_ -> true).isEmpty() && !hasSnapshotFiles())) {
+      return Optional.empty();
+    }
+    if (offerOf(host).filter(Offer::restoresSnapshots).isEmpty()) {
+      return Optional.of("host " + host + " cannot take the list of its snapshots");
+    }
+    String request = ParkingRequests.OF_HOST.make(uuid, (int) ProcessHandle.current().pid());
+    boolean _ =
+        await(
+            "the daemon to record the snapshots of " + name,
+            deadline(RECORDED),
+            () -> {
+              parked = parkedFor(request::equals);
+              return parked.isPresent() || isCancelled.getAsBoolean();
+            });
+    if (parked.isEmpty()) {
+      return Optional.of("the daemon has not recorded its snapshots; see \"leasehold status\"");
+    }
+    SnapshotList recorded = parked.get().archive().snapshots();
+    List<String> listed = here.snapshotNames(uuid);
+    SnapshotList local = SnapshotList.read(SnapshotList.directoryOf(name), GuestArchive.MAX_XML_BYTES);
+    if (!recorded.names().containsAll(listed) || !local.snapshots().stream().allMatch(recorded::has)) {
+      return Optional.of("its snapshots have just changed; try again");
+    }
+    // Children go first, because libvirt cannot give them another parent on a read-only disk.
+    for (String snapshot : listed.reversed()) {
+      here.forgetSnapshot(uuid, snapshot);
+    }
+    return Optional.empty();
+  }
+
+  private boolean hasSnapshotFiles() {
+    return !LibvirtFiles.names(SnapshotList.directoryOf(name)).isEmpty();
+  }
+
+  /** Returns the guest's record, if its list of snapshots is parked for a matching request. */
+  private Optional<RecordWithArchive> parkedFor(Predicate<String> request) throws IOException {
+    Optional<RecordWithArchive> kept = store.orElseThrow().kept(uuid);
+    return kept.isPresent() && kept.get().archive().parking().filter(request).isPresent()
+        ? kept
+        : Optional.empty();
+  }
+
+  /**
+   * Waits until the guest's host has given the parked list to its libvirt, and returns a warning if
+   * it has not. If the record was lost meanwhile, this command has the last copy, and gives that.
+   */
+  private Optional<String> awaitSnapshots(Libvirt libvirt, RecordWithArchive kept) {
+    String pending =
+        "libvirt does not list the snapshots of guest %s yet\nTheir list is in its record, and the daemon of its host restores it."
+            .formatted(name);
+    try {
+      if (!await("the snapshots of " + name, deadline(RECORDED), () -> parkedFor(_ -> true).isEmpty())) {
+        return Optional.of(pending);
+      }
+      return libvirt.snapshotNames(uuid).isEmpty()
+          ? new Destination(libvirt).listSnapshots(kept)
+          : Optional.empty();
+    } catch (IOException e) {
+      return Optional.of(pending);
     }
   }
 
@@ -539,7 +632,7 @@ public final class GuestMover {
           failureOf(() -> Virsh.at(config.libvirtUri()).copyCheckpoints(uuid, there))
               .map(it -> "its checkpoints have not moved: " + it);
     }
-    if (!LibvirtFiles.names(SnapshotList.directoryOf(name)).isEmpty()) {
+    if (parked.isEmpty() && hasSnapshotFiles()) {
       obstacle = Optional.of("only this host has the list of its snapshots");
     } else if (keepsStandby && obstacle.isEmpty()) {
       obstacle = Optional.of("it was defined on both hosts, and has no record");

@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.ha.host.FirmwareState;
 import dev.leasehold.ha.host.GuestFiles;
+import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.Domain.Feature;
 import dev.leasehold.libvirt.domain.DomainStatus;
@@ -38,8 +39,10 @@ public record Mobility(
     OTHER_JOB,
     /** libvirt does not migrate the guest, and a shutdown discards what it has written. */
     TRANSIENT_DISK,
-    /** libvirt has the metadata of snapshots, and so does not migrate the guest. */
+    /** libvirt has the metadata of snapshots, which in a migration only the guest's record carries. */
     SNAPSHOTS,
+    /** A migration would lose some of the snapshots; see {@link GuestFiles#canParkSnapshots}. */
+    UNPORTABLE_SNAPSHOTS,
     /** QEMU does not migrate the guest, because of a {@code <shmem>} device. */
     PEER_MEMORY,
     /** libvirt migrates the guest only to a host that has its CDs. */
@@ -76,6 +79,7 @@ public record Mobility(
               && !status.is(DomainStatus.Operation.START);
       case TRANSIENT_DISK -> domain.has(Feature.TRANSIENT_DISK);
       case SNAPSHOTS -> !LibvirtFiles.names(SnapshotList.directoryOf(guest.name())).isEmpty();
+      case UNPORTABLE_SNAPSHOTS -> !guest.canParkSnapshots();
       case PEER_MEMORY -> domain.has(Feature.PEER_MEMORY);
       case REQUIRED_MEDIUM -> domain.has(Feature.REQUIRED_MEDIUM);
       case PAUSED -> !status.isRunning();
@@ -111,12 +115,29 @@ public record Mobility(
 
   /** Says why libvirt migrates the guest to no host. */
   Optional<String> obstacleToMigration() {
-    return clause(Limit.SNAPSHOTS, "libvirt does not migrate a guest that has snapshots")
+    return clause(
+            Limit.UNPORTABLE_SNAPSHOTS,
+            "a migration would lose snapshots that its record cannot hold, or that include its UEFI"
+                + " variables")
         .or(
             () ->
                 clause(
                     Limit.PEER_MEMORY,
                     "QEMU does not migrate a guest whose <shmem> device lacks role='master'"));
+  }
+
+  /**
+   * Says why the guest's snapshots keep it from migrating to a host.
+   *
+   * @param host empty if the guest has no record, or that host has no HA
+   */
+  Optional<String> obstacleOfSnapshots(Optional<Offer> host) {
+    return clause(
+            Limit.SNAPSHOTS,
+            "libvirt does not migrate a guest that has snapshots, and "
+                + host.map(it -> "Leasehold on host " + it.host() + " is too old to take their list")
+                    .orElse("their list moves only with a record of the guest, to a host with HA"))
+        .filter(_ -> host.filter(Offer::restoresSnapshots).isEmpty());
   }
 
   /** Says why another host might not be able to start the guest from its definition alone. */

@@ -7,6 +7,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.time.LocalDateTime;
 import java.util.List;
 import java.util.Map;
@@ -35,6 +36,14 @@ public final class GuestArchive {
 
   /** The name of the zip entry with the guest's {@link SnapshotList}, if it has snapshots. */
   public static final String SNAPSHOTS = "snapshots";
+
+  /**
+   * The name of the zip entry which says that {@link #SNAPSHOTS} is <i>parked</i>: it is the guest's
+   * true list, whatever libvirt has. libvirt migrates no guest whose snapshots it knows, so a
+   * command removes them there once it finds its own request in this entry. Every host passes a
+   * parked list on unchanged, until the guest's host has given it back to libvirt.
+   */
+  public static final String PARKED = "parked";
 
   /**
    * The name of the zip entry that says what the archive lacks of the guest's hardware and
@@ -142,6 +151,21 @@ public final class GuestArchive {
   public Optional<byte[]> xml(String part) throws IOException {
     ByteArrayOutputStream xml = new ByteArrayOutputStream();
     return unpack(part, xml, MAX_XML_BYTES) ? Optional.of(xml.toByteArray()) : Optional.empty();
+  }
+
+  /** Returns the guest's snapshots. */
+  public SnapshotList snapshots() throws IOException {
+    return SnapshotList.parse(xml(SNAPSHOTS).orElse(new byte[0]));
+  }
+
+  /** Returns the request in {@link #PARKED}; empty if the list of snapshots is not parked. */
+  public Optional<String> parking() throws IOException {
+    return xml(PARKED).map(it -> new String(it, StandardCharsets.UTF_8));
+  }
+
+  /** Returns this archive without {@link #PARKED}. */
+  public GuestArchive withoutParking() throws IOException {
+    return with(Map.of(), name -> !name.equals(PARKED));
   }
 
   /** Returns an archive that has only the definitions of this one, and so is small. */

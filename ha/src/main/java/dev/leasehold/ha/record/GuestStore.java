@@ -140,6 +140,14 @@ public final class GuestStore implements GuestRecords {
       return at.plus(FRESH).isAfter(now);
     }
 
+    /**
+     * Whether the host knows {@link GuestArchive#PARKED}. Version 0.4.0 does not, and is recognised
+     * by an offer that lacks the host's total memory.
+     */
+    public boolean restoresSnapshots() {
+      return room.total().isPresent();
+    }
+
     /** Returns this offer with another amount of free memory. */
     public Offer withRoom(MemoryCapacity left) {
       return new Offer(machine, host, member, at, left, fences, verdicts, keys, obstacle, agents);

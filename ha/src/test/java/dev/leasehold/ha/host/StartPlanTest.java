@@ -122,6 +122,14 @@ class StartPlanTest {
   }
 
   @Test
+  void theSelectionOfAFirmwareIsLeftOutOnlyBesideItsResult() {
+    String os = "<domain><os firmware='efi'><firmware/><loader secure='yes'>%s</loader></os></domain>";
+    assertThat(DomainXml.withoutImpliedDevices(os.formatted("/code.fd")))
+        .isEqualTo("<domain><os><loader secure='yes'>/code.fd</loader></os></domain>");
+    assertThat(DomainXml.withoutImpliedDevices(os.formatted(""))).isEqualTo(os.formatted(""));
+  }
+
+  @Test
   void aCdThatWasEjectedByHandStaysOut() throws IOException {
     Optional<DomainXml> same = DomainXml.parse(xml.getBytes(UTF_8));
     assertThat(StartPlan.of(kept, false, top, same).xml()).contains("seed.iso");

@@ -62,6 +62,7 @@ class DrainTest implements Drain.DrainPort {
   private final Map<String, Boolean> foundUnconnected = new HashMap<>();
   private String refusal = "no";
   private LongFunction<MemoryCapacity> capacity = room -> new MemoryCapacity(room, List.of());
+  private Optional<String> noReturn = Optional.empty();
   private Runnable beforeShutdown = () -> {};
   private final List<String> told = new ArrayList<>();
   private final List<String> done = new ArrayList<>();
@@ -180,7 +181,28 @@ class DrainTest implements Drain.DrainPort {
   }
 
   @Test
-  void aGuestWithSnapshotsIsNotOfferedToLibvirtAndTakesRoomOnlyIfItMovesCold() throws IOException {
+  void aGuestWithSnapshotsMigratesOnlyIfARecordCarriesThemAll() throws IOException {
+    capacity = room -> new MemoryCapacity(Optional.of(room), room, List.of());
+    runs("a", 1);
+    runs("b", 1);
+    runsWithoutLeases("c", 1);
+    has("a", Limit.SNAPSHOTS);
+    has("b", Limit.SNAPSHOTS, Limit.UNPORTABLE_SNAPSHOTS);
+    has("c", Limit.SNAPSHOTS);
+    assertThat(foretold(false)).allMatch(it -> it.startsWith("a ") || it.contains("snapshots"));
+    assertThat(done).containsExactly("a>kvm2");
+  }
+
+  @Test
+  void aGuestThatCouldNotComeBackIsNamedBeforeItMoves() throws IOException {
+    runs("a", 1);
+    noReturn = Optional.of("too new");
+    assertThat(foretold(false))
+        .containsExactly("a could not come back from kvm2 to this host: too new", "a migrated to kvm2");
+  }
+
+  @Test
+  void aGuestWithSnapshotsDoesNotMigrateToAnOldHostAndTakesRoomOnlyIfItMovesCold() throws IOException {
     runs("a", 90);
     has("a", Limit.SNAPSHOTS);
     runs("b", 90);
@@ -188,7 +210,7 @@ class DrainTest implements Drain.DrainPort {
     assertThat(told.getFirst())
         .isEqualTo(
             "a would move cold to kvm2, because libvirt does not migrate a guest that has"
-                + " snapshots");
+                + " snapshots, and Leasehold on host kvm2 is too old to take their list");
     assertThat(foretold(false).getFirst()).contains("a stays", "snapshots", "add --cold");
     assertThat(done).containsExactly("b>kvm2");
   }
@@ -196,7 +218,7 @@ class DrainTest implements Drain.DrainPort {
   @Test
   void aGuestWithARecordMovesColdByItDespiteAPauseAndToANamedHost() throws IOException {
     runs("uefi", 1);
-    has("uefi", Limit.SNAPSHOTS, Limit.FIRMWARE_STATE);
+    has("uefi", Limit.PEER_MEMORY, Limit.FIRMWARE_STATE);
     policies.put("m1", Policy.DEFAULT.withPause(SampleRecords.THEN.plusSeconds(60)));
     assertThat(foretold(Optional.of("stranger"), true).getFirst())
         .contains("host stranger has no HA");
@@ -252,7 +274,7 @@ class DrainTest implements Drain.DrainPort {
   void aGuestWhoseRecordNamesOtherDisksIsNotShutDown() throws IOException {
     runs("a", 1);
     mobilities.put(
-        "a", new Mobility(Set.of(Limit.SNAPSHOTS), List.of("/top"), Optional.empty(), ""));
+        "a", new Mobility(Set.of(Limit.PEER_MEMORY), List.of("/top"), Optional.empty(), ""));
     assertThat(foretold(true).getFirst()).endsWith("does not name its present disks yet");
     assertThat(done).containsOnly("pause");
   }
@@ -269,7 +291,7 @@ class DrainTest implements Drain.DrainPort {
   @Test
   void theGuestAndItsTargetAreCheckedAgainRightBeforeTheShutdown() throws IOException {
     runs("a", 1);
-    has("a", Limit.SNAPSHOTS);
+    has("a", Limit.PEER_MEMORY);
     beforeShutdown = () -> policies.put("m2", Policy.DEFAULT.withDrained(true));
     assertThat(drain(true).run()).containsExactly("a");
     assertThat(told.getLast()).contains("no other host is available");
@@ -479,6 +501,11 @@ class DrainTest implements Drain.DrainPort {
   @Override
   public Optional<String> obstacleOn(HostedGuest guest, String host) {
     return lackedElsewhere;
+  }
+
+  @Override
+  public Optional<String> obstacleToReturn(HostedGuest guest, String host) {
+    return noReturn;
   }
 
   private Offer offer(int host, long room, List<GuestRecord> checked) {

@@ -73,6 +73,12 @@ public interface Libvirt extends Capabilities {
   /** Adds a snapshot that exists in a guest's images to libvirt's list. */
   void redefineSnapshot(UUID guest, String xml, boolean isCurrent) throws LibvirtException;
 
+  /** Returns the names of a guest's snapshots, each one after its parent. */
+  List<String> snapshotNames(UUID guest) throws LibvirtException;
+
+  /** Removes a snapshot from libvirt's list. Its data stays in the guest's images. */
+  void forgetSnapshot(UUID guest, String name) throws LibvirtException;
+
   /** Refreshes a storage pool unless libvirt knows this volume of it. */
   void findVolume(String pool, String volume) throws LibvirtException;
 

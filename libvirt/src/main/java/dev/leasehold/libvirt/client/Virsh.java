@@ -229,6 +229,23 @@ public final class Virsh implements Libvirt {
     }
   }
 
+  /** Returns a text that names the versions of libvirt and QEMU. */
+  public String versions() throws LibvirtException {
+    return ask("", List.of("version", "--daemon"));
+  }
+
+  /**
+   * Returns the hardware of a guest with all that this libvirt adds to it. libvirt has no call for
+   * that, so a guest without disks is defined for a moment. One virsh makes all three calls, and
+   * completes them even if this process is killed.
+   */
+  public String completed(String hardware) throws LibvirtException {
+    String name = "leasehold-check-" + UUID.randomUUID();
+    return ask(
+        hardware.replaceFirst(">", "><name>" + name + "</name>"),
+        List.of("define %s; dumpxml %s; undefine %2$s --keep-nvram".formatted(INPUT, name)));
+  }
+
   private static List<String> about(String verb, String emulatorOption, Emulation guest) {
     return Stream.of(
             verb,
@@ -359,6 +376,19 @@ public final class Virsh implements Libvirt {
             xml,
             withFlag(
                 isCurrent, "--current", "snapshot-create", guest.toString(), INPUT, "--redefine"));
+  }
+
+  @Override
+  public List<String> snapshotNames(UUID guest) throws LibvirtException {
+    return ask("", List.of("snapshot-list", guest.toString(), "--topological", "--name"))
+        .lines()
+        .filter(it -> !it.isEmpty())
+        .toList();
+  }
+
+  @Override
+  public void forgetSnapshot(UUID guest, String name) throws LibvirtException {
+    call("snapshot-delete", guest.toString(), "--metadata", "--snapshotname=" + name);
   }
 
   @Override

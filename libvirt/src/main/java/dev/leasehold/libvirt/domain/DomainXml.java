@@ -96,9 +96,9 @@ public final class DomainXml {
   }
 
   /**
-   * Removes the watchdog of the q35 chipset if it has its default action. libvirt 9.1 and later add
-   * it to each definition by themselves, and earlier versions refuse it, although their guests have
-   * it too.
+   * Removes what a newer libvirt adds to a definition by itself, and libvirt 9.0 refuses: the
+   * watchdog of the q35 chipset with its default action, and the request to select a firmware
+   * beside the path of the selected one. libvirt does the same for a migration.
    */
   public DomainXml withoutImpliedDevices() {
     return new DomainXml(withoutImplied(root));
@@ -107,7 +107,7 @@ public final class DomainXml {
   /** Like {@link #withoutImpliedDevices()}, for the text of a definition or of a snapshot. */
   public static String withoutImpliedDevices(String xml) {
     return XmlElement.parse(xml)
-        .filter(it -> it.withDescendants().anyMatch(DomainXml::isImplied))
+        .filter(it -> !withoutImplied(it).equals(it))
         .map(it -> withoutImplied(it).toXml())
         .orElse(xml);
   }
@@ -115,8 +115,15 @@ public final class DomainXml {
   private static XmlElement withoutImplied(XmlElement element) {
     return element
         .changing("devices", devices -> devices.without(DomainXml::isImplied))
+        .changing("os", DomainXml::withoutFirmwareSelection)
         .changing("domain", DomainXml::withoutImplied)
         .changing("inactiveDomain", DomainXml::withoutImplied);
+  }
+
+  private static XmlElement withoutFirmwareSelection(XmlElement os) {
+    return os.textOf("loader").isBlank()
+        ? os
+        : os.withoutAttributes("firmware").without(it -> it.name().equals("firmware"));
   }
 
   private static boolean isImplied(XmlElement device) {

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -49,9 +50,11 @@ public record SnapshotList(List<Snapshot> snapshots) {
       XmlElement root = XmlElement.parse(xml).orElseThrow();
       XmlElement parentsName = new XmlElement("name", Map.of(), other, List.of());
       XmlElement changed =
-          other.isEmpty()
-              ? root.without(it -> it.name().equals("parent"))
-              : root.changing("parent", it -> it.withChildren(Stream.of(parentsName)));
+          root.withChildren(
+              Stream.concat(
+                  root.children().stream().filter(it -> !it.name().equals("parent")),
+                  Stream.of(new XmlElement("parent", Map.of(), "", List.of(parentsName)))
+                      .filter(_ -> !other.isEmpty())));
       return new Snapshot(name, other, created, isCurrent, changed.toXml());
     }
 
@@ -152,6 +155,60 @@ public record SnapshotList(List<Snapshot> snapshots) {
       }
     }
     return new SnapshotList(fitting);
+  }
+
+  /** Returns the names of the snapshots, in their order. */
+  public List<String> names() {
+    return snapshots.stream().map(Snapshot::name).toList();
+  }
+
+  /** Whether this list has a snapshot, and not only another one of the same name. */
+  public boolean has(Snapshot wanted) {
+    return snapshots.stream()
+        .anyMatch(it -> it.name().equals(wanted.name()) && it.created() == wanted.created());
+  }
+
+  /**
+   * Adds the snapshots that were taken on a host while its libvirt lacked this list. They descend
+   * from the current snapshot of this list. One that repeats a name takes the place of its namesake.
+   *
+   * @param arrival when the guest came to that host. Older snapshots that only that host lists are
+   *     left from an earlier stay, and have been deleted since
+   */
+  public SnapshotList withTakenSince(Instant arrival, SnapshotList ofHost) {
+    SnapshotList taken =
+        new SnapshotList(
+            ofHost.snapshots.stream()
+                .filter(it -> !has(it) && it.created() >= arrival.getEpochSecond())
+                .toList());
+    if (taken.snapshots.isEmpty()) {
+      return this;
+    }
+    String current =
+        snapshots.stream().filter(Snapshot::isCurrent).map(Snapshot::name).findAny().orElse("");
+    Map<String, Snapshot> all = new LinkedHashMap<>();
+    for (Snapshot it : snapshots) {
+      all.put(it.name(), new Snapshot(it.name(), it.parent(), it.created(), false, it.xml()));
+    }
+    for (Snapshot it : taken.snapshots) {
+      Snapshot child = taken.names().contains(it.parent()) ? it : it.withParent(current);
+      all.merge(it.name(), child, (namesake, _) -> it.withParent(namesake.parent()));
+    }
+    return new SnapshotList(List.copyOf(all.values()));
+  }
+
+  /**
+   * Whether a part of an internal snapshot may lie in the file of the UEFI variables. A migration
+   * carries only the present content of that file.
+   */
+  public boolean reachesIntoVariables() {
+    return snapshots.stream()
+        .flatMap(it -> XmlElement.parse(it.xml()).stream())
+        .filter(
+            root ->
+                root.all("disks", "disk").anyMatch(it -> it.attribute("snapshot").equals("internal")))
+        .flatMap(root -> root.all("domain", "os", "nvram"))
+        .anyMatch(it -> it.attribute("format").equals("qcow2"));
   }
 
   private static int sizeOf(Snapshot snapshot) {

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -33,6 +34,30 @@ class SnapshotListTest {
     snapshot("c", "", false);
     assertThat(carried()).extracting(Snapshot::name).containsExactly("c", "b", "a");
     assertThat(carried()).extracting(Snapshot::isCurrent).containsExactly(false, false, true);
+  }
+
+  private static Snapshot taken(String name, String parent, long created, boolean isCurrent) {
+    return new Snapshot(name, parent, created, isCurrent, "<domainsnapshot/>");
+  }
+
+  @Test
+  void aParkedListGainsWhatWasTakenMeanwhileAndNothingFromAnEarlierStay() {
+    SnapshotList parked =
+        new SnapshotList(
+            List.of(taken("a", "", 1, false), taken("b", "a", 5, true), taken("c", "a", 6, false)));
+    Instant arrival = Instant.ofEpochSecond(10);
+    SnapshotList stale =
+        new SnapshotList(List.of(taken("b", "", 2, false), taken("deleted", "b", 3, true)));
+    assertThat(parked.withTakenSince(arrival, stale)).isEqualTo(parked);
+
+    SnapshotList meanwhile =
+        new SnapshotList(List.of(taken("d", "", 10, false), taken("c", "d", 11, true)));
+    SnapshotList merged = parked.withTakenSince(arrival, meanwhile);
+    assertThat(merged.snapshots())
+        .extracting(it -> it.parent() + ">" + it.name() + it.created() + (it.isCurrent() ? "*" : ""))
+        .containsExactly(">a1", "a>b5", "a>c11*", "b>d10");
+    assertThat(merged.snapshots().getLast().xml()).contains("<parent><name>b</name></parent>");
+    assertThat(parked.withTakenSince(arrival, merged)).isEqualTo(merged);
   }
 
   @Test

@@ -6,13 +6,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
 import dev.leasehold.testkit.TestScripts;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 
@@ -29,6 +33,12 @@ class DrainRuns {
   private static final String CONF = "/etc/leasehold/leasehold.conf";
   private static final String VARIABLES = "/var/lib/libvirt/qemu/nvram/uefi_VARS.fd";
   private static final String LOCAL_ISO = "/var/lib/libvirt/local.iso";
+  private static final String SHARED_MEMORY = "leasehold-drain-runs";
+
+  @AfterAll
+  static void removeSharedMemory() throws IOException {
+    Files.deleteIfExists(Path.of("/dev/shm", SHARED_MEMORY));
+  }
 
   private interface Story {
     void run(LibvirtLab lab) throws Exception;
@@ -73,14 +83,14 @@ class DrainRuns {
           virsh(lab, "a", "start brief; undefine brief");
           lab.define("a", "diskless");
           virsh(lab, "a", "start diskless");
-          withSnapshot(lab, "snap", false);
-          withSnapshot(lab, "uefi", true);
+          startUnmigratable(lab, "snap", false);
+          startUnmigratable(lab, "uefi", true);
           lab.leasehold("a", "ha", "uefi", "off").succeeded();
 
           assertThat(foretold(lab, "a").failed().output())
               .contains("guest web migrated to labb", "guest diskless migrated to labb")
               .contains("run on labb: leasehold migrate diskless laba")
-              .contains("guest snap stays: libvirt does not migrate a guest that has snapshots")
+              .contains("guest snap stays: QEMU does not migrate a guest whose <shmem>")
               .contains("Host laba is NOT empty: it still has snap, uefi.");
           lab.awaitEvent("a", "host_drained");
           awaitMoved(lab, "b", "web", "live");
@@ -252,7 +262,7 @@ class DrainRuns {
     play(
         true,
         lab -> {
-          withSnapshot(lab, "web", false);
+          startUnmigratable(lab, "web", false);
           lab.leasehold("a", "ha", "web", "off").succeeded();
 
           // The power fails at the moment at which the guest has shut down.
@@ -278,6 +288,64 @@ class DrainRuns {
               () -> lab.on("b", "grep", "-q", "POWERDOWN", "/run/button").code() == 0);
           runsOnceAfterPowerCut(lab, "b", "a");
         });
+  }
+
+  @Test
+  void theListOfSnapshotsSurvivesEachInterruptionOfAMigration() throws Exception {
+    play(true, DrainRuns::interruptMigrations);
+  }
+
+  private static void interruptMigrations(LibvirtLab lab) {
+    String disk = LibvirtLab.IMAGES + "/web.qcow2";
+    lab.sh("a", "cp -p %1$s %2$s; qemu-img convert -O qcow2 %1$s %2$s".formatted(lab.disk("web.raw"), disk));
+    lab.define("a", "web", disk);
+    virsh(lab, "a", "start web; snapshot-create-as web root; snapshot-create-as web left");
+    virsh(lab, "a", "snapshot-revert web root; snapshot-create-as web right");
+    String kill = "kill -KILL $PPID";
+
+    // The command dies when it has removed a part of the list.
+    lab.interruptMigration("a", "web", "labb", "--snapshotname=root", kill);
+    awaitSnapshots(lab, "a", "left<root right<root root< *right");
+
+    // libvirt refuses the migration, because somebody has taken a snapshot meanwhile.
+    String meanwhile = "virsh snapshot-create-as web late; exec virsh \"$@\"";
+    assertThat(lab.interruptMigration("a", "web", "labb", "migrate", meanwhile)).contains("web stays");
+    String all = "late<right left<root right<root root< *late";
+    awaitSnapshots(lab, "a", all);
+
+    // The daemon dies together with the command, and the guest is stopped before the daemon is back.
+    String killBoth = "kill -KILL $(cat /run/lab-virtlockd.pid) $PPID";
+    lab.interruptMigration("a", "web", "labb", "migrate", killBoth);
+    lab.destroy("a", "web");
+    lab.run("start-svc", "a", "virtlockd").succeeded();
+    awaitSnapshots(lab, "a", all);
+    lab.startSoon("a", "web");
+
+    // The command dies after the switch-over, and the destination has a stale list.
+    lab.sh("b", "virsh define /dev/stdin <<'END'\n%s\nEND".formatted(virsh(lab, "a", "dumpxml web --inactive")));
+    String stale = virsh(lab, "a", "snapshot-dumpxml web root").replace("<name>root<", "<name>stale<");
+    lab.sh("b", "virsh snapshot-create web /dev/stdin --redefine --current <<'END'\n%s\nEND".formatted(stale));
+    lab.interruptMigration("a", "web", "labb", "migrate", "virsh \"$@\"; " + kill);
+    awaitSnapshots(lab, "b", all);
+
+    // The source loses its power while no libvirt has the list.
+    lab.interruptMigration("b", "web", "laba", "migrate", killBoth);
+    lab.run("cut", "b").succeeded();
+    awaitState(lab, "a", "running (booted)");
+    awaitSnapshots(lab, "a", all);
+    virsh(lab, "a", "snapshot-revert web left");
+  }
+
+  /** Waits until a host lists these snapshots of web with their parents, and then the current one. */
+  private static void awaitSnapshots(LibvirtLab lab, String host, String expected) {
+    String list =
+        """
+        virsh -q snapshot-list web --name --parent | sort | awk 'NF { printf "%s<%s ", $1, $2 }'
+        echo "*$(virsh snapshot-current web --name)"
+        """;
+    await(
+        "host " + host + " lists " + expected,
+        () -> lab.on(host, "sh", "-c", list).output().strip().equals(expected));
   }
 
   private static void runsOnceAfterPowerCut(LibvirtLab lab, String drained, String other) {
@@ -336,9 +404,12 @@ class DrainRuns {
     lab.destroy("a", "slow");
   }
 
-  /** Starts a guest that libvirt does not migrate, because it has the metadata of a snapshot. */
-  private static void withSnapshot(LibvirtLab lab, String name, boolean hasVariables) {
-    guest(lab, name);
+  /** Starts a guest with a snapshot that QEMU does not migrate, because it has shared memory. */
+  private static void startUnmigratable(LibvirtLab lab, String name, boolean hasVariables) {
+    String device =
+        "<shmem name='%s'><model type='ivshmem-plain'/><size unit='M'>1</size></shmem>"
+            .formatted(SHARED_MEMORY);
+    lab.define(Map.of("LEASE_XML", device), "a", name, lab.disk(name + ".raw"));
     if (hasVariables) {
       lab.sh(
           "a",

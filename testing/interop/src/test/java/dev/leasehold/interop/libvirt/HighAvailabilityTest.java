@@ -93,6 +93,7 @@ class HighAvailabilityTest {
             setUpTheCluster();
             startTheGuest();
             itCrashesAndIsRestarted();
+            itsSnapshotOutlivesAKilledMigration();
             itIsDrainedToTheOtherHost();
             itOutlivesAnOutageOfTheStorage();
             itFailsOverAfterAPowerCut();
@@ -133,6 +134,19 @@ class HighAvailabilityTest {
     write("a", "before the drain");
   }
 
+  /** The command is killed at the moment at which no libvirt lists the snapshot. */
+  private void itsSnapshotOutlivesAKilledMigration() {
+    lab.virsh("a", "snapshot-create-as vault one --memspec /run/one.memory --diskspec vda,snapshot=no").succeeded();
+    lab.interruptMigration(
+        "a", GUEST, "labb", "migrate", "virsh snapshot-list vault --name >/run/listed; kill -KILL $PPID");
+    assertThat(lab.sh("a", "cat /run/listed")).isEmpty();
+    lab.await("a", "the snapshot", () -> currentSnapshot("a").equals("one"));
+  }
+
+  private String currentSnapshot(String host) {
+    return lab.virsh(host, "snapshot-current", GUEST, "--name").output().strip();
+  }
+
   private void itIsDrainedToTheOtherHost() throws IOException {
     int boots = bootsInUefiVariables("a");
     // Host b has a namesake, whose UEFI variables lie in the file that the guest is going to use.
@@ -140,6 +154,7 @@ class HighAvailabilityTest {
     lab.sh("b", "virsh define /dev/stdin <<END\n" + xml + "END");
     lab.sh("b", "install -m 666 /usr/share/OVMF/OVMF_VARS_4M.fd " + VARIABLES);
     lab.leasehold("a", "drain").succeeded();
+    assertThat(currentSnapshot("b")).isEqualTo("one");
 
     lab.sh("b", "cmp /usr/share/OVMF/OVMF_VARS_4M.fd /var/lib/leasehold/guests/replaced/*.nvram.*");
     runsOnlyOn("b", "a");
@@ -223,6 +238,7 @@ class HighAvailabilityTest {
     awaitStatus(
         "a", "the guest's new host", it -> it.at("/report/guests/0/host").asText().equals("laba"));
     hasPattern(6, 254);
+    assertThat(currentSnapshot("a")).isEqualTo("one");
     write("a", "after the failover");
     hasAllThatItWrote("a");
   }

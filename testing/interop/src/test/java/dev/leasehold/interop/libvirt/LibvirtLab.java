@@ -10,6 +10,7 @@ import dev.leasehold.interop.FaultFs;
 import dev.leasehold.testkit.JvmCommand;
 import dev.leasehold.testkit.LateAnswers;
 import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.TestScripts;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -316,6 +317,14 @@ final class LibvirtLab implements AutoCloseable {
       Files.writeString(
           file(host, "/etc/leasehold/leasehold.conf"), lines, StandardOpenOption.APPEND);
     }
+  }
+
+  /** Runs {@code interrupt-migration.sh} on a host, and returns what the migration has printed. */
+  String interruptMigration(String host, String guest, String to, String word, String commands) {
+    return sh(
+        host,
+        TestScripts.command(
+            LibvirtLab.class, "interrupt-migration.sh", leasehold().toString(), guest, to, word, commands));
   }
 
   /** Returns the program of the file system with faults, for the setting {@code LEASES_FS}. */

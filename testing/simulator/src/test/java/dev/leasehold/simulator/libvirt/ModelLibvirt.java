@@ -329,6 +329,16 @@ final class ModelLibvirt implements Libvirt {
   }
 
   @Override
+  public List<String> snapshotNames(UUID guest) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
+  public void forgetSnapshot(UUID guest, String name) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
   public void redefineSnapshot(UUID guest, String xml, boolean isCurrent) throws LibvirtException {
     throw unsupported();
   }
