@@ -340,7 +340,9 @@ class DrainRuns {
   private static void awaitSnapshots(LibvirtLab lab, String host, String expected) {
     String list =
         """
-        virsh -q snapshot-list web --name --parent | sort | awk 'NF { printf "%s<%s ", $1, $2 }'
+        for name in $(virsh snapshot-list web --name | sort); do
+          printf '%s<%s ' $name "$(virsh snapshot-parent web $name 2>/dev/null)"
+        done
         echo "*$(virsh snapshot-current web --name)"
         """;
     await(
