@@ -7,7 +7,7 @@
 #   debian.sh up HOST             succeeds if the host is running
 #   debian.sh halt HOST           types "systemctl reboot" there, and waits until the host is down; "boot" starts it again
 #   debian.sh connect HOST HOST   plugs a network cable into two hosts, which become 10.9.0.1 and 10.9.0.2
-#   debian.sh forward HOST PORT ADDRESS:PORT   offers a TCP port of a host at an address of this machine, until it is killed
+#   debian.sh forward HOST PORT ADDRESS:PORT   offers a TCP port of a host at an address of this machine; once used, that ends with the host
 #   debian.sh cut HOST            cuts the power of a host
 #   debian.sh end HOST            ends a host and forgets its changes
 # Hosts see the directory $LAB/share as /mnt/share, all of them, and have no network unless they are connected. Trees are kept in $TREES.

@@ -179,9 +179,9 @@ final class DebianHost implements AutoCloseable {
     assertThat(connected.code()).as(connected.out()).isZero();
   }
 
-  /** Offers a TCP port of this host at an address of this machine, by a process that it returns. */
-  Process forward(int port, String address) throws IOException {
-    return new ProcessBuilder(line(test, "forward", name, Integer.toString(port), address))
+  /** Offers a TCP port of this host at an address of this machine, until the host ends. */
+  void forward(int port, String address) throws IOException {
+    new ProcessBuilder(line(test, "forward", name, Integer.toString(port), address))
         .redirectErrorStream(true)
         .redirectOutput(test.resolve("forward.log").toFile())
         .start();

@@ -5,6 +5,7 @@ import static dev.leasehold.packaging.PatternGuest.LAZY_REFCOUNTS;
 import static dev.leasehold.packaging.PatternGuest.PLAIN;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
 import dev.leasehold.testkit.TestScripts;
 import java.nio.file.Files;
@@ -41,7 +42,7 @@ class DiskSafetyTest {
 
   @BeforeAll
   void bootHosts() throws Exception {
-    hosts = HostPair.boot("disk-safety", "trixie");
+    hosts = HostPair.boot("disk-safety", "trixie-cockpit");
     kvm1 = hosts.kvm1();
     kvm2 = hosts.kvm2();
   }
@@ -179,6 +180,35 @@ class DiskSafetyTest {
     guest.write(kvm1);
     guest.destroyAndCheckImage(kvm1);
     assertThat(kvm1.ok("md5sum " + guest.image())).as("the snapshot's base").isEqualTo(base);
+  }
+
+  /** This test is in this class because hosts of its own would add minutes to each build. */
+  @Test
+  @Order(1) // The page then has only this test's guest.
+  void cockpitMigratesAGuestOnlyWithAdministrativeAccess() throws Exception {
+    Needs.programs("chromium", "systemd-socket-activate");
+    hosts.configure("restart_guests", "all");
+    PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "clicked", PLAIN);
+    kvm1.until("leasehold migrate --dry-run clicked kvm2");
+
+    try (CockpitSession cockpit = new CockpitSession(kvm1)) {
+      cockpit.logIn();
+      assertThat(cockpit.awaitText("body", "Only administrators")).doesNotContain("clicked");
+      String migration = "leasehold migrate -- clicked kvm2";
+      assertThat(cockpit.spawn(migration, "superuser: 'require'")).isEqualTo("access-denied");
+      assertThat(cockpit.spawn(migration, "err: 'message'")).contains("only root can move guests");
+      assertThat(guest.stateOn(kvm1)).isEqualTo("running");
+
+      cockpit.turnOnAdministrativeAccess();
+      cockpit.click("[data-guest=clicked] [data-action=migrate]");
+      cockpit.click("dialog [data-action=confirm]");
+      assertThat(cockpit.awaitText("#job:not([data-state=running])", "Migrate clicked"))
+          .contains("Migrate clicked: done");
+      cockpit.awaitText("[data-guest=clicked]", "kvm2");
+    }
+
+    guest.write(kvm2);
+    guest.destroyAndCheckImage(kvm2);
   }
 
   /** libvirt believes the forged files once it is restarted, and writes them again as root's. */

@@ -8,6 +8,7 @@ import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.Headline;
+import dev.leasehold.testkit.Browser;
 import dev.leasehold.testkit.Needs;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;

@@ -7,6 +7,7 @@ import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.testkit.Browser;
 import dev.leasehold.testkit.Needs;
 import java.io.InputStream;
 import java.net.URI;

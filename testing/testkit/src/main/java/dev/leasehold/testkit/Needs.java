@@ -54,6 +54,7 @@ public final class Needs {
           entry("strip", "binutils"),
           entry("swtpm_setup", "swtpm-tools"),
           entry("systemd-analyze", "systemd"),
+          entry("systemd-socket-activate", "systemd"),
           entry("tpm2_unseal", "tpm2-tools"),
           entry("unshare", "util-linux"),
           entry("virsh", "libvirt-clients"),

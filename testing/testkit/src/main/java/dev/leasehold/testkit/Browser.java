@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.http;
-
-import static org.assertj.core.api.Assertions.assertThat;
+package dev.leasehold.testkit;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -29,8 +27,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** A Chromium with one page, told what to do by its debugging protocol. Used by one thread. */
-final class Browser implements AutoCloseable {
-  static final Path PROGRAM = Path.of("/usr/bin/chromium");
+public final class Browser implements AutoCloseable {
+  public static final Path PROGRAM = Path.of("/usr/bin/chromium");
 
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
   private static final Pattern SOCKET = Pattern.compile("\"webSocketDebuggerUrl\": *\"([^\"]+)\"");
@@ -54,7 +52,7 @@ final class Browser implements AutoCloseable {
   }
 
   /** Starts one; all its files are in a directory that {@link #close} removes. */
-  static Browser start() throws Exception {
+  public static Browser start() throws Exception {
     Path profile = Files.createTempDirectory("leasehold-web"); // short: it has a socket in it
     List<String> line = new ArrayList<>(List.of(PROGRAM.toString()));
     line.addAll(List.of("--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars"));
@@ -79,7 +77,7 @@ final class Browser implements AutoCloseable {
     Path port = profile.resolve("DevToolsActivePort");
     long deadline = System.nanoTime() + TIMEOUT.toNanos();
     while (System.nanoTime() - deadline < 0) {
-      assertThat(process.isAlive()).as("chromium runs").isTrue();
+      require(process.isAlive(), "chromium has exited");
       List<String> lines = Files.exists(port) ? Files.readAllLines(port) : List.of();
       if (lines.size() > 1) {
         Matcher matcher = SOCKET.matcher(get(http, lines.getFirst()));
@@ -98,22 +96,35 @@ final class Browser implements AutoCloseable {
     return http.send(request, HttpResponse.BodyHandlers.ofString()).body();
   }
 
+  private static void require(boolean condition, String failure) {
+    if (!condition) {
+      throw new AssertionError(failure);
+    }
+  }
+
   private String ask(String method, String parameters) throws InterruptedException {
+    String answer = exchange(method, parameters);
+    require(!answer.contains("\"error\":") && !answer.contains("\"exceptionDetails\":"), answer);
+    return answer;
+  }
+
+  private String exchange(String method, String parameters) throws InterruptedException {
     int id = ++number;
     String text = "{\"id\":%d,\"method\":\"%s\",\"params\":{%s}}".formatted(id, method, parameters);
     socket.sendText(text, true).orTimeout(300, TimeUnit.SECONDS).join();
     while (true) {
       String answer = answers.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
-      assertThat(answer).as("answer to " + method).isNotNull();
+      if (answer == null) {
+        throw new AssertionError("no answer to " + method);
+      }
       if (answer.startsWith("{\"id\":" + id + ",")) {
-        assertThat(answer).doesNotContain("\"error\":", "\"exceptionDetails\":");
         return answer;
       }
     }
   }
 
   /** As wide and high, in light or dark. */
-  void setViewport(int width, int height, boolean dark) throws InterruptedException {
+  public void setViewport(int width, int height, boolean dark) throws InterruptedException {
     ask(
         "Emulation.setDeviceMetricsOverride",
         "\"width\":%d,\"height\":%d,\"deviceScaleFactor\":1,\"mobile\":%b"
@@ -124,30 +135,40 @@ final class Browser implements AutoCloseable {
             .formatted(dark ? "dark" : "light"));
   }
 
-  void open(String address) throws InterruptedException {
+  /** Loads an address, and waits until the page is complete. */
+  public void open(String address) throws InterruptedException {
     ask("Page.navigate", "\"url\":\"" + address + "\"");
     // The page before it may still be there, complete as well.
     until("document.readyState + ' ' + location.href", "complete " + address);
   }
 
   /** The value of an expression, as text. */
-  String value(String expression) throws InterruptedException {
+  public String value(String expression) throws InterruptedException {
     String wrapped = "encodeURIComponent(String(" + expression + "))";
-    String answer =
-        ask("Runtime.evaluate", "\"expression\":\"" + wrapped.replace("\"", "\\\"") + "\"");
+    String answer = ask("Runtime.evaluate", parametersOf(wrapped));
     return URLDecoder.decode(field(answer, "value").replace("+", "%2B"), StandardCharsets.UTF_8);
   }
 
+  /** Whether an expression is true. It is not while the browser is going to another page. */
+  public boolean holds(String expression) throws InterruptedException {
+    return exchange("Runtime.evaluate", parametersOf(expression)).contains("\"value\":true");
+  }
+
+  private static String parametersOf(String expression) {
+    return "\"expression\":\"" + expression.replace("\"", "\\\"") + "\"";
+  }
+
   /** Waits until an expression's value has that text in it. */
-  void until(String expression, String text) throws InterruptedException {
+  public void until(String expression, String text) throws InterruptedException {
     long deadline = System.nanoTime() + TIMEOUT.toNanos();
     for (String now = value(expression); !now.contains(text); now = value(expression)) {
-      assertThat(System.nanoTime() - deadline).as("%s in %s", text, now).isNegative();
+      require(System.nanoTime() - deadline < 0, text + " is not in " + now);
       Thread.sleep(50);
     }
   }
 
-  void shoot(Path file) throws InterruptedException, IOException {
+  /** Saves a screenshot as PNG. */
+  public void shoot(Path file) throws InterruptedException, IOException {
     String data = field(ask("Page.captureScreenshot", "\"format\":\"png\""), "data");
     Files.write(file, Base64.getDecoder().decode(data));
   }
@@ -155,7 +176,7 @@ final class Browser implements AutoCloseable {
   private static String field(String answer, String name) {
     String start = "\"" + name + "\":\"";
     int from = answer.indexOf(start);
-    assertThat(from).as(answer).isPositive();
+    require(from > 0, answer);
     return answer.substring(from + start.length(), answer.indexOf('"', from + start.length()));
   }
 
