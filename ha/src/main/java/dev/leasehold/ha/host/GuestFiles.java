@@ -284,7 +284,7 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
       List<String> unidentifiedDisks,
       List<String> directories,
       List<String> backupFiles,
-      Set<Feature> features,
+      List<Feature> features,
       boolean isSuspended,
       boolean autostart,
       Optional<String> parkingRequest,

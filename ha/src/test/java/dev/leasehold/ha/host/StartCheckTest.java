@@ -337,7 +337,7 @@ class StartCheckTest implements Capabilities {
         "<domain><name>web</name><uuid>%s</uuid><devices>%s</devices></domain>"
             .formatted(SampleRecords.uuid("base"), devices));
     return check("")
-        .forecast(new HostInventory(root).with(records), libvirt)
+        .forecast(new HostInventory(root).with(records), libvirt, Optional.empty())
         .map(FailoverObstacle::cause)
         .orElse("");
   }
