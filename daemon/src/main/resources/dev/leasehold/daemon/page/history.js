@@ -3,7 +3,7 @@
 // whole cluster need the cluster key, so "leasehold events" reads them for an administrator.
 
 import { byId, draw, el, redraw } from "./dom.js";
-import { isAdmin, spawn } from "./session.js";
+import { isAdmin, outputOf, spawn } from "./session.js";
 import { Pager, icon, name, note, prose } from "./widgets.js";
 
 const TONES = { error: "bad", warning: "warn" };
@@ -37,9 +37,10 @@ export async function refreshHistory(report) {
   isReading = true;
   dueAt = Date.now() + WITHOUT_CHANGE_MS;
   try {
-    const lines = await spawn(["leasehold", "events", "--json", "--since", "7d"], "message");
-    clusterEvents = lines.split("\n").filter(Boolean).map(line => JSON.parse(line)).reverse();
-    failure = undefined;
+    const lines = (await outputOf(spawn(["leasehold", "events", "--json", "--since", "7d"]))).split("\n");
+    clusterEvents = lines.filter(line => line.startsWith("{")).map(line => JSON.parse(line)).reverse();
+    // Any other line says why the history is incomplete.
+    failure = lines.filter(line => !line.startsWith("{")).join(" ").trim();
   } catch (error) {
     failure = `The events of other hosts could not be read: ${error.message}`;
   }

@@ -20,9 +20,9 @@ export const hasLimitedAccess = () => superuser?.Current === "none";
 
 export const isHidden = () => (cockpit ?? document).hidden;
 
-/** Runs a program as root, without a shell. Its errors are part of its output unless err is given. */
-export const spawn = (argv, err = "out") =>
-  cockpit.spawn(argv, { superuser: "require", err, environ: ["LC_ALL=C.UTF-8"] });
+/** Runs a program as root, without a shell. Its errors are part of its output. */
+export const spawn = argv =>
+  cockpit.spawn(argv, { superuser: "require", err: "out", environ: ["LC_ALL=C.UTF-8"] });
 
 /** Resolves to the output of a process of spawn(), or rejects with that output as the message. */
 export const outputOf = process => new Promise((resolve, reject) =>
