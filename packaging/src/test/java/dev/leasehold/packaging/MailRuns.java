@@ -37,7 +37,7 @@ class MailRuns {
       // This mailer fails, and leaves a process behind that systemd must kill after a minute.
       host.ok(
           """
-          printf '#!/bin/sh\\nsetsid sleep 4711 &\\necho no route; exit 7\\n' >/usr/local/bin/mail
+          printf '#!/bin/sh\\ncat >/dev/null\\nsetsid sleep 4711 &\\necho no route; exit 7\\n' >/usr/local/bin/mail
           chmod 755 /usr/local/bin/mail
           """);
       Tool.Result failed = host.type(TEST);
