@@ -324,7 +324,7 @@ class StartCheckTest implements Capabilities {
     assertThat(cause("")).isEqualTo("another guest here has its name or its UUID");
     Files.delete(root.resolve("run/libvirt/qemu/renamed.xml"));
     write("etc/libvirt/qemu/web.xml", "<domain><uuid>" + SECRET + "</uuid></domain>");
-    assertThat(cause("")).isEqualTo("another guest here has its name or its UUID");
+    assertThat(cause("")).isEqualTo("another guest here has its name, but other disks");
   }
 
   private String causeWithNamesake(List<GuestRecord> records, String... disks) throws IOException {
