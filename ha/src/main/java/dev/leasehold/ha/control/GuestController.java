@@ -77,6 +77,14 @@ final class GuestController {
   private Optional<Integer> autostartEnabledFor = Optional.empty();
   private String images = "";
   private Optional<Ranked> ranked = Optional.empty();
+  private Optional<Superseded> superseded = Optional.empty();
+
+  /**
+   * This host's attempts to restart a run whose record another start has replaced. They count again
+   * if that start fails and the record is put back. Otherwise two hosts whose starts fail would end
+   * each other's pauses, and try every few seconds.
+   */
+  private record Superseded(GuestRecord lost, GuestView.Attempts attempts) {}
 
   /** The guest's process on this host, and the exclusive leases of that process. */
   private record Observed(Optional<GuestProcess> process, List<RecordedLease> leases) {}
@@ -605,7 +613,14 @@ final class GuestController {
     Optional<GuestRecord> lost = next.downtime().flatMap(Downtime::lost);
     Optional<GuestRecord> wasLost = last.flatMap(Decision::downtime).flatMap(Downtime::lost);
     if (wasLost.isPresent() && lost.filter(wasLost.get()::isSameRun).isEmpty()) {
+      superseded =
+          record
+              .filter(it -> !it.isSameRun(wasLost.get()) && attempts.failures() > 0)
+              .map(_ -> new Superseded(wasLost.get(), attempts));
       attempts = GuestView.Attempts.NONE;
+    } else if (superseded.flatMap(it -> lost.filter(it.lost()::isSameRun)).isPresent()) {
+      attempts = superseded.orElseThrow().attempts();
+      superseded = Optional.empty();
     }
     boolean wasDown =
         last.filter(Decision::isDown).isPresent()
