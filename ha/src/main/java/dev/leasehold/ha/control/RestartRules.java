@@ -122,8 +122,8 @@ final class RestartRules {
     return forMaintenance()
         .or(() -> forHeldLease(found))
         .or(() -> forAnotherHost(found))
-        .or(() -> refusal(found))
-        .or(this::forRoom)
+        .or(() -> refusal(found).or(this::forRoom).map(this::unlessOthersWait))
+        .or(this::forEarlierGroup)
         .or(() -> forBetterHost(found))
         .map(held -> again(found, held))
         .orElseGet(() -> inTurn(found, Action.RESTART));
@@ -492,6 +492,25 @@ final class RestartRules {
     return Optional.of(mayFit ? waiting(QUEUED) : blocked(NO_ROOM, record.guest().memory(), room));
   }
 
+  /**
+   * Holds back a guest for {@code restart_wait}. A drain would give up a cold move that waits, and
+   * a guest whose start has failed has waited already.
+   */
+  private Optional<Decision> forEarlierGroup() {
+    return view.turn()
+        .awaited()
+        .filter(_ -> record.run().end() != End.DRAINED)
+        .filter(_ -> view.progress().attempts().failure().isEmpty())
+        .map(it -> notDue(GROUP_NOT_READY, it.what(), host.timeOf(it.until())));
+  }
+
+  /** An obstacle of this host alone raises no alarm while the other hosts hold the guest back. */
+  private Decision unlessOthersWait(Decision refused) {
+    return !downtime.isDown() && List.of(NO_ROOM, HOST_DRAINED, HOST_UNFIT).contains(refused.reason())
+        ? forEarlierGroup().orElse(refused)
+        : refused;
+  }
+
   /** Passes over a guest for which the placement has found a better host. */
   private Optional<Decision> forBetterHost(Examination found) {
     if (isSameHost() || targetOfDrain(found).isPresent()) {
@@ -510,11 +529,9 @@ final class RestartRules {
 
   /** Starts a guest that nothing holds back, once its turn has come. */
   private Decision inTurn(Examination found, Action start) {
-    // A drain would give up a cold move that waits. A guest whose start has failed has waited.
-    Optional<GuestView.Awaited> awaited =
-        view.turn().awaited().filter(_ -> record.run().end() != End.DRAINED);
-    if (awaited.isPresent() && view.progress().attempts().failure().isEmpty()) {
-      return notDue(GROUP_NOT_READY, awaited.get().what(), host.timeOf(awaited.get().until()));
+    Optional<Decision> held = forEarlierGroup();
+    if (held.isPresent()) {
+      return held.get();
     }
     Optional<String> earlier = view.turn().earlierGuest();
     if (earlier.isPresent()) {
