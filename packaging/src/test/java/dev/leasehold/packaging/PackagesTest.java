@@ -75,7 +75,7 @@ class PackagesTest {
           "/usr/share/doc/leasehold/reference/daemon.md",
           "/usr/share/doc/leasehold/guide/libvirt.md",
           "/usr/share/doc/leasehold/guide/migration.md",
-          "/usr/share/doc/leasehold/reference/runbook.md",
+          "/usr/share/doc/leasehold/guide/troubleshooting.md",
           "/usr/share/doc/leasehold/internals/safety.md",
           "/usr/share/doc/leasehold/guide/tutorial.md",
           "/usr/share/bash-completion/completions/leasehold",

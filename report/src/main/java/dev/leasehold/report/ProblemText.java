@@ -156,7 +156,7 @@ public final class ProblemText {
                   .formatted(host, store),
               ". ",
               "Do not resynchronize the storage or fence that host yet, because either discards the"
-                  + " writes of one host; follow storage_split in the runbook");
+                  + " writes of one host; follow storage_split in troubleshooting.md");
       case RESET_COMING ->
           new Words(
               "THIS HOST IS RESET at %s at the latest, and nothing can stop that"

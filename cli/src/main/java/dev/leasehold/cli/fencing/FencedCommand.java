@@ -262,7 +262,7 @@ public final class FencedCommand extends Subcommand {
             ExitCode.LEASE_BUSY,
             ("%s is alive: it answers over the network, and renews its lease on another replica"
                     + " of the storage%nNothing was changed. Its guests have written data that only"
-                    + " its replica has, so first follow storage_split in the runbook.")
+                    + " its replica has, so first follow storage_split in troubleshooting.md.")
                 .formatted(described(host)));
       }
       Duration promised =

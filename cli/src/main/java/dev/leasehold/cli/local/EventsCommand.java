@@ -42,7 +42,7 @@ import picocli.CommandLine.Option;
         lost, guests that were stopped or restarted, hosts that died. It works without
         a running daemon, and includes the events of dead hosts. Without the lease
         store or the cluster key, it shows only the events of this host.
-        docs/reference/runbook.md says what to do about each.
+        docs/guide/troubleshooting.md says what to do about each.
         """,
     footer =
         """

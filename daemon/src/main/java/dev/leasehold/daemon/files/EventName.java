@@ -6,7 +6,7 @@ import java.util.Locale;
 /**
  * The events that happen at one moment. A condition that lasts is a {@code Problem}, whose kind
  * names its events. The names are stable: logs, metrics and alerts use them, and
- * docs/reference/runbook.md has a section for each.
+ * docs/guide/troubleshooting.md explains each.
  */
 public enum EventName {
   /** A lockspace was joined. */

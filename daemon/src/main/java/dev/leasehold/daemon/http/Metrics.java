@@ -170,7 +170,7 @@ final class Metrics implements LeaseListener {
         .register(registry);
     CounterWithCallback.builder()
         .name("leasehold_events")
-        .help("Events by name; docs/reference/runbook.md explains each.")
+        .help("Events by name; see docs/guide/troubleshooting.md.")
         .labelNames("event")
         .callback(this::events)
         .register(registry);

@@ -457,23 +457,23 @@ class EventLogTest {
     assertThat(events.count("holder_killed")).isEqualTo(100);
   }
 
-  /** The runbook has a section for each, and a table with the level of each. */
+  /** Each event has a row with its level and its meaning, and no section has an unknown name. */
   @Test
-  void everyEventIsInTheRunbook() throws Exception {
+  void everyEventIsInTheManual() throws Exception {
     Path root = Path.of(System.getProperty("leasehold.root"));
-    String runbook = Files.readString(root.resolve("docs/reference/runbook.md"));
+    String page = Files.readString(root.resolve("docs/guide/troubleshooting.md"));
     for (EventName name : EventName.values()) {
       String level = name.level().getName().toLowerCase(Locale.ROOT);
-      assertThat(runbook)
-          .contains("\n## `" + name.text() + "`\n")
-          .containsPattern("\n\\| `" + name.text() + "` \\| " + level + "[ ,]");
+      assertThat(page)
+          .containsPattern("\n\\| `" + name.text() + "` \\| " + level + "[ ,].*\\| [^|\n]+\\. \\|\n");
     }
     List<String> names = new ArrayList<>(List.of(DaemonEvent.RESOLVED));
     List.of(EventName.values()).forEach(name -> names.add(name.text()));
     List.of(ProblemKind.values()).forEach(kind -> names.add(kind.text()));
     assertThat(names).doesNotHaveDuplicates();
-    assertThat(runbook.lines().filter(line -> line.startsWith("## `")))
-        .map(line -> line.substring(4, line.length() - 1))
+    assertThat(page.lines().filter(line -> line.startsWith("### `")))
+        .map(line -> line.substring(5, line.length() - 1))
+        .isNotEmpty()
         .isSubsetOf(names);
   }
 

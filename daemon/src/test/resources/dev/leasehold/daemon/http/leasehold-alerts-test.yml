@@ -25,7 +25,7 @@ tests:
             exp_annotations:
               summary: kvm1 reports guest_down for web1
               description: '"leasehold status" there says what to do.'
-              runbook: docs/reference/runbook.md, guest_down
+              runbook: docs/guide/troubleshooting.md, guest_down
       - {alertname: LeaseholdCritical, eval_time: 4m, exp_alerts: []}
       - {alertname: LeaseholdWarning, eval_time: 50s, exp_alerts: []}
       - alertname: LeaseholdWarning
@@ -35,7 +35,7 @@ tests:
             exp_annotations:
               summary: kvm1 reports no_watchdog
               description: '"leasehold status" there says what to do.'
-              runbook: docs/reference/runbook.md, no_watchdog
+              runbook: docs/guide/troubleshooting.md, no_watchdog
 
   - name: events, once each at the second minute
     interval: 1m
@@ -54,7 +54,7 @@ tests:
           - exp_labels: {severity: warning, instance: kvm1, event: lease_taken_over}
             exp_annotations:
               summary: kvm1 has taken leases over from a host that is gone
-              runbook: docs/reference/runbook.md, lease_taken_over
+              runbook: docs/guide/troubleshooting.md, lease_taken_over
       - {alertname: LeaseholdUnknownFormat, eval_time: 1m, exp_alerts: []}
       - alertname: LeaseholdUnknownFormat
         eval_time: 20m
@@ -62,7 +62,7 @@ tests:
           - exp_labels: {severity: warning, instance: kvm1, event: unknown_lease_format}
             exp_annotations:
               summary: kvm1 meets leases of a newer version
-              runbook: docs/reference/runbook.md, unknown_lease_format
+              runbook: docs/guide/troubleshooting.md, unknown_lease_format
 
   - name: a host without HA is dead until it comes back, beside a dead host with HA
     interval: 1m
@@ -80,7 +80,7 @@ tests:
           - exp_labels: {severity: critical, lockspace: LS, host: kvm3}
             exp_annotations:
               summary: host kvm3 is dead, and its disks are free; run leasehold status to see which of its guests are down, and what to do
-              runbook: docs/reference/runbook.md, host_dead
+              runbook: docs/guide/troubleshooting.md, host_dead
       - {alertname: LeaseholdHostDead, eval_time: 11m, exp_alerts: []}
 
   - name: a daemon that is down, beside others of its job and one of another
@@ -107,12 +107,12 @@ tests:
             exp_annotations:
               summary: the daemon of kvm2 does not answer, or the host is down
               description: 'If guests run there, nobody renews their leases: "leasehold status" there says until when the daemon must be started.'
-              runbook: docs/reference/runbook.md
+              runbook: docs/guide/troubleshooting.md
           - exp_labels: {severity: critical, job: alone, instance: kvm3}
             exp_annotations:
               summary: the daemon of kvm3 does not answer, or the host is down
               description: 'If guests run there, nobody renews their leases: "leasehold status" there says until when the daemon must be started.'
-              runbook: docs/reference/runbook.md
+              runbook: docs/guide/troubleshooting.md
       - {alertname: LeaseholdDaemonDown, eval_time: 6h, exp_alerts: *down}
 
   - name: slow storage on one host, transfers that hang on the other
@@ -144,7 +144,7 @@ tests:
           - exp_labels: {severity: warning, instance: kvm1, lockspace: LS}
             exp_annotations:
               summary: renewals of kvm1 take more than a quarter of the io timeout
-              runbook: docs/reference/runbook.md, renewal_failed
+              runbook: docs/guide/troubleshooting.md, renewal_failed
       - {alertname: LeaseholdStorageHangs, eval_time: 1m, exp_alerts: []}
       - alertname: LeaseholdStorageHangs
         eval_time: 3m
@@ -152,4 +152,4 @@ tests:
           - exp_labels: {severity: warning, instance: kvm2, kind: file}
             exp_annotations:
               summary: reads or writes of kvm2 missed their deadline
-              runbook: docs/reference/runbook.md, renewal_failed
+              runbook: docs/guide/troubleshooting.md, renewal_failed

@@ -7,7 +7,7 @@ import java.util.TreeMap;
 import java.util.UUID;
 
 /**
- * Something that has happened to a guest (docs/reference/runbook.md).
+ * Something that has happened to a guest (docs/guide/troubleshooting.md).
  *
  * @param facts the event's fields for scripts, with the guest's name and UUID
  * @param message the event as a sentence for people

@@ -46,7 +46,7 @@ class FirmwareStateTest {
   private void itEndsAsATransientGuestAndIsDefinedThere() throws IOException {
     lab.run("migrate", "a", GUEST).succeeded();
     // Host b opens the TPM's file when it records the arrival. If the guest ends before that, its
-    // newest state is gone, and its next start is rightly refused (docs/reference/limits.md).
+    // newest state is gone, and its next start is rightly refused (docs/guide/what-happens-if.md).
     cluster.awaitReport(
         "b",
         "the record of the guest's arrival",

@@ -35,7 +35,7 @@ import java.util.stream.Stream;
  * <ul>
  *   <li>{@code runs-twice}: the guest never runs in two processes.
  *   <li>{@code was-stopped}: no failover starts a guest that was stopped on purpose, once that stop
- *       has reached the storage (docs/reference/limits.md, "What HA cannot know").
+ *       has reached the storage (docs/guide/what-happens-if.md, "What HA cannot know").
  *   <li>{@code too-often}: the limit of restarts after crashes holds.
  *   <li>{@code old-firmware}: the guest boots with the UEFI variables and the TPM state that it
  *       wrote last. If the host that has them may have died since, the last recorded state is
