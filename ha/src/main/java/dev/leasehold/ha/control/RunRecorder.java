@@ -369,10 +369,11 @@ final class RunRecorder {
       if (decided.isPresent() || before.isEmpty()) {
         return decided.map(GuestRecord::home).orElse(Home.PRESENT_HOST);
       }
-      // The note of a restart is gone if the guest was started before its record could be written.
+      // Once a restart was tried, any start completes that failover: a start by hand cannot be told
+      // from a restart that libvirt carries out late.
       boolean isRestart =
           (ledger.note().restart().isPresent() && process.isStarting() && !process.migrates())
-              || before.get().starter().equals(Optional.of(me));
+              || before.get().tried();
       return cluster.homeAfter(before.get(), isRestart);
     }
 

@@ -361,10 +361,10 @@ final class Vm {
     GuestRecord before = read.orElseThrow();
     String host = next.run().host();
     Home.MovePolicies policies = world.records().policiesOfMove(before);
-    // A start by hand that overtakes a restart on the same host completes that failover.
+    // A start by hand after an attempted restart completes that failover.
     boolean isByPerson =
         how.equals(Optional.of(Start.RESTART))
-                || before.starter().equals(Optional.of(next.run().member()))
+                || before.tried()
             ? before.run().end() == End.DRAINED
                 && policies.ofGuest().handOver().filter(it -> it.target().equals(host)).isPresent()
             : how.isPresent();
