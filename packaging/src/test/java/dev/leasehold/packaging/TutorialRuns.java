@@ -81,7 +81,6 @@ class TutorialRuns {
       String setup = commands("not run, it changes the host");
       kvm1.connectTo(kvm2);
       setUp(kvm1, setup + " --local /var/lib/libvirt/images", "");
-      commands("none"); // The plan, which differs on hosts that are containers.
       kvm2.standInForSshTo(kvm1);
       setUp(kvm2, setup + " --local /var/lib/libvirt/images", "kvm1\n");
       assertThat(kvm1.ok("leasehold ha")).contains("all guests have HA");
@@ -164,17 +163,34 @@ class TutorialRuns {
     assertThat(kvm2.ok(blocks.get(next - 3).lines().getFirst())).contains("got it");
   }
 
+  private void leavesNoDangerousDefinition(DebianHost kvm1, DebianHost kvm2) throws Exception {
+    String check = "leasehold check --accept shared --accept watchdog";
+    String danger = "is still defined here";
+    kvm2.until(check + " | grep '" + danger + "'");
+    kvm2.ok(commands("not run, it changes the host"));
+    for (DebianHost host : List.of(kvm1, kvm2)) {
+      assertThat(host.query(check).out()).contains("failover").doesNotContain(danger);
+    }
+    assertThat(kvm2.ok("virsh list --all --name")).doesNotContain("web1");
+    assertThat(kvm1.ok("virsh domstate web1")).contains("running");
+  }
+
   private void guests(DebianHost kvm1, DebianHost kvm2) throws Exception {
     kvm1.ok("qemu-img create -f qcow2 /mnt/share/a.qcow2 1G");
     String refusal = commands("none");
     kvm1.ok("virsh define /mnt/share/web1.xml && virsh start web1");
-    kvm2.ok("virsh define /dev/stdin <<'END'\n" + kvm1.ok("virsh dumpxml --inactive web1") + "END");
+    String define =
+        "virsh define /dev/stdin <<'END'\n" + kvm1.ok("virsh dumpxml --inactive web1") + "END";
+    kvm2.ok(define);
     // A guest's name is noted down a moment after the grant.
     String named = "virsh start web1 2>&1 | grep 'is in use by guest web1'";
     kvm2.until(named);
     Tool.Result second = kvm2.type("virsh start web1");
     assertThat(second.code()).as(second.out()).isNotZero();
     assertSays(second.out(), refusal);
+    leavesNoDangerousDefinition(kvm1, kvm2);
+    // Beyond the tutorial, the refusal must also work in the other direction.
+    kvm2.ok(define);
     kvm1.ok("virsh destroy web1"); // the lease is given back a moment later
     kvm2.until("virsh start web1");
     kvm1.until(named);
