@@ -49,6 +49,10 @@ function linkedName(row, report) {
     : name(guest.name);
 }
 
+/** A path that is too long for its line breaks after a slash. */
+const disk = path =>
+  el("p", { class: "soft small" }, path.split(/(?<=\/)/).map(part => el("span", { class: "whole" }, part)));
+
 const haSetting = guest => [
   isAdmin() && button("ha", "", () => switchHa(guest),
     { role: "switch", "aria-checked": String(guest.ha !== "off"), "aria-label": `HA of ${guest.name}` }),
@@ -76,7 +80,7 @@ function table(rows, report, open) {
       el("td", { "data-label": "on" }, name(row.host),
         row.isAway && el("p", { class: "soft small home" }, "home: ", name(row.sealed?.home))),
       hasHa && el("td", { class: "ha", "data-label": "HA" }, row.sealed && haSetting(row.sealed)),
-      el("td", { class: "disks" }, row.isUnprotected && tag("bad", "NOT PROTECTED"), row.disks.map(note)),
+      el("td", { class: "disks" }, row.isUnprotected && tag("bad", "NOT PROTECTED"), row.disks.map(disk)),
       isAdmin() && el("td", {}, actions(row, open))),
     row.cause && el("tr", { class: "cause" }, el("td", { colspan: titles.length + isAdmin() }, note(row.cause))));
   return el("table", {},

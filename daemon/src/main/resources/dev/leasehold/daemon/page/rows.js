@@ -163,7 +163,7 @@ export function hostRows(report, guests) {
       words: host.state === "silent" ? "unresponsive" : host.state.replace("_", " "),
       tone: hostTone(host),
       urgency: hostUrgency(host),
-      guests: byHost.get(key) ?? [],
+      guests: byHost.get(host.name) ?? [],
       sealed: sealed.get(key),
     };
   }).sort(urgentFirst);
