@@ -52,9 +52,10 @@ function askSocket() {
     const parts = [];
     channel.addEventListener("message", (_, part) => parts.push(part));
     channel.addEventListener("control", (_, { command }) => command === "done" && channel.close());
-    channel.addEventListener("close", (_, { problem }) => {
+    channel.addEventListener("close", (_, { problem, message }) => {
       clearTimeout(timer);
-      if (problem) reject(new Error(problem));
+      // The bridge of Debian 13 tells of a lack of permission only in its message.
+      if (problem) reject(new Error(message?.includes("[Errno 13]") ? "access-denied" : problem));
       else resolve(new Blob(parts).text());
     });
     channel.send(new TextEncoder().encode("page\n"));
