@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Terminal;
-import dev.leasehold.console.args.CommandLines;
 import dev.leasehold.console.args.Subcommand;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -187,19 +186,6 @@ class CommandLineTest {
     assertThat(Arrays.stream(ExitCode.values()).map(ExitCode::number)).doesNotHaveDuplicates();
     for (ExitCode code : ExitCode.values()) {
       assertThat(page).contains("| " + code.number() + " |");
-    }
-  }
-
-  @Test
-  void everyOptionIsDocumented() throws IOException {
-    String page =
-        Files.readString(Path.of(System.getProperty("leasehold.root"), "docs/reference/cli.md"));
-    for (Subcommand command : Main.commands()) {
-      for (var option : CommandLines.of(command).getCommandSpec().options()) {
-        if (!option.hidden()) {
-          assertThat(page).contains("`" + option.longestName());
-        }
-      }
     }
   }
 

@@ -58,6 +58,8 @@ class DefaultFileTest {
           DOCUMENT, text.substring(0, start) + DefaultFile.markdown() + text.substring(end));
       return;
     }
-    assertThat(text.substring(start, end)).isEqualTo(DefaultFile.markdown());
+    assertThat(text.substring(start, end))
+        .as("%s is stale; run this test with -Dleasehold.regenerate=true", DOCUMENT)
+        .isEqualTo(DefaultFile.markdown());
   }
 }
