@@ -178,7 +178,7 @@ public final class HomeCommand extends Subcommand {
     }
     Optional<String> obstacle =
         home.isPresent()
-            ? homes.obstacleOn(home.get(), host.machine().id())
+            ? homes.obstacleOn(home.get(), host.machine().id()).or(() -> homes.obstacleOf(guest))
             : Optional.of(
                 "its home was retired; to name another: leasehold home %s --set HOST"
                     .formatted(ShellWord.of(name)));

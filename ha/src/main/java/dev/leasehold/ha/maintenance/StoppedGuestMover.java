@@ -111,15 +111,24 @@ public record StoppedGuestMover(
     if (!isDown) {
       return Optional.of("it may still run, or is about to be restarted; see \"leasehold guests\"");
     }
-    boolean isHostUp = liveOfferOf(record.run()).isPresent();
+    return liveOfferOf(record.run()).isPresent()
+        ? leftBehind(record).map(it -> "it has " + it + "; start it there, and then migrate it")
+        : Optional.empty();
+  }
+
+  /** Asks the guest's host for what a move would leave there. Only a run records snapshots. */
+  private Optional<String> leftBehind(GuestRecord record) throws IOException {
+    List<String> recorded = unchanged(record).archive().snapshots().names();
+    Virsh there = Virsh.at(config.maintenance().uriOf(record.run().host()));
     try {
-      return isHostUp
-              && Virsh.at(config.maintenance().uriOf(record.run().host()))
-                  .hasSavedMemory(record.uuid())
-          ? Optional.of("it has saved memory there; start it there, and then migrate it")
-          : Optional.empty();
+      if (there.hasSavedMemory(record.uuid())) {
+        return Optional.of("saved memory there");
+      }
+      return recorded.containsAll(there.snapshotNames(record.uuid()))
+          ? Optional.empty()
+          : Optional.of("snapshots there that its record lacks");
     } catch (LibvirtException e) {
-      return Optional.empty(); // That host keeps any saved memory for 30 days.
+      return Optional.empty(); // That host keeps a copy of the list, and saved memory for 30 days.
     }
   }
 

@@ -43,6 +43,17 @@ public record Homes(FailoverFacts facts) {
   }
 
   /**
+   * Says why a guest that awaits a restart is not sent home. It would move as a stopped guest, and
+   * no host would restart it any more.
+   */
+  public Optional<String> obstacleOf(GuestRecord guest) {
+    return Optional.of(
+            "it is not known to run, and a move would cancel its failover; see: leasehold why "
+                + ShellWord.of(guest.guest().name()))
+        .filter(_ -> guest.wantsFailover() && !facts.running().contains(guest));
+  }
+
+  /**
    * Says why a home takes no guests at all.
    *
    * @param ownMachine the id of this host, which is up even if its last offer predates its boot

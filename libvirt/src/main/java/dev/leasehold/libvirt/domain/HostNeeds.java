@@ -97,9 +97,20 @@ public record HostNeeds(
             devices ->
                 devices
                     .without(it -> it.name().equals("disk"))
+                    .changing("tpm", HostNeeds::withoutStatePath)
                     .changing("interface", card -> card.without(it -> it.name().equals("mac"))))
         .toXml()
         .intern();
+  }
+
+  /** libvirt would delete the guest's TPM state with a trial definition that names its path. */
+  private static XmlElement withoutStatePath(XmlElement tpm) {
+    return tpm.changing(
+        "backend",
+        backend ->
+            backend.attribute("type").equals("emulator")
+                ? backend.without(it -> it.name().equals("source"))
+                : backend);
   }
 
   private static List<Need> needs(XmlElement domain) {
