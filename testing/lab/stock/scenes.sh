@@ -114,11 +114,14 @@ scene_patch_day() { # One host after the other is drained from kvm1, is rebooted
     [ -z "$(defined $host)" ] || fail "$host still defines $(defined $host)"
     on $host systemctl --no-block reboot || true
     within 300 "the boot of $host" has_booted $host
-    await_protection
     if [ $host = kvm1 ]; then
-      await_output kvm1 'leasehold status' 'away from kvm1: vault, web1'
+      await_output kvm2 'leasehold status --no-wait' 'away from kvm1: vault, web1'
+      # An administrator does not wait until the host has joined the cluster.
+      within 300 'the mount on kvm1' on kvm1 test -d /mnt/share/leases
       on kvm1 leasehold drain --end --bring-back
+      await_protection
     else
+      await_protection
       on kvm1 leasehold drain kvm2 --end </dev/null
       await_offers
       await_output kvm1 'leasehold status' 'away from kvm2: db2'

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.console.HostPorts;
+import java.time.Duration;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
@@ -51,6 +53,9 @@ import picocli.CommandLine.Parameters;
               After the maintenance.
         """)
 public final class DrainCommand extends Subcommand {
+  /** How long the end of a drain waits for its host, before it tries to bring the guests back. */
+  private static final Duration RETURN = Duration.ofMinutes(5);
+
 
   @Option(
       names = "--dry-run",
@@ -221,9 +226,28 @@ public final class DrainCommand extends Subcommand {
           "Host %s has no HA, so the drain is not recorded for the other hosts.".formatted(name));
     }
     List<GuestRecord> away = host.homes().map(it -> it.awayFrom(name)).orElse(List.of());
-    return !away.isEmpty() && (bringBack || wantsBack(away, name, host, terminal))
-        ? HomeCommand.send(away, new Relocation(host, cold, false), terminal)
-        : ExitCode.OK.number();
+    if (away.isEmpty() || !(bringBack || wantsBack(away, name, host, terminal))) {
+      return ExitCode.OK.number();
+    }
+    awaitReturn(host, name);
+    return HomeCommand.send(away, new Relocation(host, cold, false), terminal);
+  }
+
+  /** Gives a host that has just booted the time to join the cluster. */
+  private static void awaitReturn(DrainSite host, String name) {
+    long end = HostPorts.clock().bootNanos() + RETURN.toNanos();
+    while (!takesGuests(host, name) && HostPorts.clock().bootNanos() < end) {
+      host.pause("host %s to be ready, for at most %d minutes".formatted(name, RETURN.toMinutes()));
+    }
+  }
+
+  private static boolean takesGuests(DrainSite host, String name) {
+    try {
+      return host.facts().orElseThrow().liveOffers().stream()
+          .anyMatch(it -> it.host().equalsIgnoreCase(name) && it.obstacle().isEmpty());
+    } catch (IOException e) {
+      return false; // This host may be the one that has yet to join.
+    }
   }
 
   private static boolean wantsBack(List<GuestRecord> away, String name, DrainSite host, Terminal terminal) {

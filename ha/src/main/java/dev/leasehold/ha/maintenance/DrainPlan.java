@@ -218,7 +218,7 @@ final class DrainPlan {
     Choice choice = best.target().isPresent() ? best : round.choose(record, needed, _ -> true);
     if (choice.target().isEmpty() || (best.target().isEmpty() && best.isPending())) {
       // A host that has yet to check the guest may have the CD that the others lack.
-      return new Stay(noMigration, best.obstacle().orElseThrow().message(), best.isPending());
+      return new Stay(noMigration, best.obstacle().orElseThrow().message(), best.isPending() || isTargetJoining());
     }
     String host = choice.target().get().host();
     Optional<String> deadLink = choice.target().get().verdicts().deadLink(record);
@@ -258,6 +258,12 @@ final class DrainPlan {
       round.take(choice);
     }
     return step;
+  }
+
+  /** The named target's libvirt has answered, so a target that seems offline may have just booted. */
+  private boolean isTargetJoining() {
+    return request.target().filter(request::allows).isPresent()
+        && facts.liveOffers().stream().allMatch(it -> it.machine().equals(request.machine()));
   }
 
   private Step coldByRecord(MoveCold move, GuestRecord record, Mobility mobility) {
