@@ -240,14 +240,14 @@ public final class Drain {
     long unpublished = hasRecord(guest, facts()) ? 0 : guest.memory();
     Set<String> failed = new HashSet<>();
     List<String> causes = new ArrayList<>();
-    boolean isNetworkSuspect = false;
+    boolean mayMigrateLater = false;
     while (true) {
       Step step = plan(guest, request(failed), Optional.empty());
       if (!failed.isEmpty() && (failed.size() >= MAX_HOSTS || !(step instanceof Migrate))) {
         // A host to which the guest could not migrate may still be able to start it.
         String cause = String.join("; ", causes);
         step =
-            isNetworkSuspect
+            mayMigrateLater
                 ? new Stay(Optional.empty(), cause, false)
                 : plan(guest, request(Set.of()), Optional.of(cause));
       }
@@ -273,8 +273,9 @@ public final class Drain {
           failed.add(host);
           port.doubtConnection(host);
           // A connection that loses its packets looks like a migration that does not converge.
-          isNetworkSuspect |=
+          mayMigrateLater |=
               HostConnections.isBlamedBy(failure.get())
+                  || GuestMover.blamesSnapshots(failure.get())
                   || failure.get().startsWith(Convergence.GIVEN_UP);
           causes.add(
               isDrained(host)

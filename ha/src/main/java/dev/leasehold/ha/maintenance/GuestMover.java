@@ -286,19 +286,30 @@ public final class GuestMover {
    * it has not. If the record was lost meanwhile, this command has the last copy, and gives that.
    */
   private Optional<String> awaitSnapshots(Libvirt libvirt, RecordWithArchive kept) {
-    String pending =
-        "libvirt does not list the snapshots of guest %s yet\nTheir list is in its record, and the daemon of its host restores it."
-            .formatted(name);
+    String fault;
     try {
-      if (!await("the snapshots of " + name, deadline(RECORDED), () -> parkedFor(_ -> true).isEmpty())) {
-        return Optional.of(pending);
+      if (await("the snapshots of " + name, deadline(RECORDED), () -> parkedFor(_ -> true).isEmpty())
+          && libvirt.snapshotNames(uuid).isEmpty()) {
+        return new Destination(libvirt).listSnapshots(kept);
       }
-      return libvirt.snapshotNames(uuid).isEmpty()
-          ? new Destination(libvirt).listSnapshots(kept)
-          : Optional.empty();
+      List<String> listed = libvirt.snapshotNames(uuid);
+      List<String> missing =
+          kept.archive().snapshots().names().stream().filter(it -> !listed.contains(it)).toList();
+      if (missing.isEmpty()) {
+        return Optional.empty();
+      }
+      fault = "libvirt lacks " + String.join(", ", missing).replaceAll("\\p{Cc}", "?");
     } catch (IOException e) {
-      return Optional.of(pending);
+      fault = Reason.of(e);
     }
+    return Optional.of(
+        "the snapshots of guest %s are not all listed yet: %s\nThe daemon of its host restores them. If libvirt refuses one, the log there names a copy of the list."
+            .formatted(name, fault));
+  }
+
+  /** Whether a migration has failed because its snapshots have changed or were not recorded. */
+  static boolean blamesSnapshots(String failure) {
+    return failure.contains(" snapshots");
   }
 
   private Optional<String> answerOf(String host, Activation request) throws IOException {

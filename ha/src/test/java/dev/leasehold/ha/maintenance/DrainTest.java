@@ -194,6 +194,14 @@ class DrainTest implements Drain.DrainPort {
   }
 
   @Test
+  void aSnapshotThatIsTakenMeanwhileLeadsToNoColdMove() throws IOException {
+    runs("a", 1);
+    refused.addAll(List.of("a>kvm2", "a>kvm3"));
+    refusal = "cannot migrate domain with 1 snapshots";
+    assertThat(drain(true).run()).containsExactly("a");
+  }
+
+  @Test
   void aGuestThatCouldNotComeBackIsNamedBeforeItMoves() throws IOException {
     runs("a", 1);
     noReturn = Optional.of("too new");

@@ -241,8 +241,10 @@ public final class Virsh implements Libvirt {
    */
   public String completed(String hardware) throws LibvirtException {
     String name = "leasehold-check-" + UUID.randomUUID();
+    // libvirt deletes the state of a TPM with its guest, and before 8.9 it has no option against that.
+    String withoutTpm = hardware.replaceAll("<tpm[ >].*?</tpm>", "");
     return ask(
-        hardware.replaceFirst(">", "><name>" + name + "</name>"),
+        withoutTpm.replaceFirst(">", "><name>" + name + "</name>"),
         List.of("define %s; dumpxml %s; undefine %2$s --keep-nvram".formatted(INPUT, name)));
   }
 
