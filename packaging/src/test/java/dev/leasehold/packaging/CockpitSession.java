@@ -84,9 +84,10 @@ final class CockpitSession implements AutoCloseable {
    * @return "done", or why the command has failed
    */
   String spawn(String command, String options) throws InterruptedException {
+    // Cockpit recognises only an array of its own window.
     String _ =
         browser.value(
-            ("(window.outcome = '', %s.cockpit.spawn('%s'.split(' '), {%s})"
+            ("(window.outcome = '', %1$s.cockpit.spawn(%1$s.Array.from('%2$s'.split(' ')), {%3$s})"
                     + ".then(() => outcome = 'done', e => outcome = e.problem || e.message))")
                 .formatted(PAGE, command, options));
     await(PAGE, "body", "window.outcome");
