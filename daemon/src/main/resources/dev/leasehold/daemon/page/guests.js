@@ -113,9 +113,9 @@ function whyEmpty(report, guests) {
     : "No guest has leases. A guest appears here when it is started.";
 }
 
-export function drawGuests({ report, guests }) {
+export function drawGuests({ report, hosts, guests }) {
   drawFilters(guests);
-  const open = report.cluster?.hosts.filter(host => host.alive && !host.drained) ?? [];
+  const open = hosts.filter(host => host.canMoveGuests && !host.sealed.drained).map(host => host.sealed);
   const canGoHome = row => row.isAway && open.some(host => host.name === row.sealed?.home);
   draw(byId("guest-actions"), isAdmin() && guests.some(canGoHome) && button("home", "Send all home", sendAllHome));
   const [shown, pages] = pager.split(filtered(guests));

@@ -6,7 +6,6 @@ import { byId, draw, el, redraw } from "./dom.js";
 import { isAdmin, outputOf, spawn } from "./session.js";
 import { Pager, icon, name, note, prose } from "./widgets.js";
 
-const TONES = { error: "bad", warning: "warn" };
 const MINUTE_MS = 60_000;
 const DAY_MINUTES = 24 * 60;
 
@@ -69,13 +68,20 @@ function zoneShiftMs(report) {
   return (shift - days * DAY_MINUTES) * MINUTE_MS;
 }
 
+function marker({ event, level }) {
+  // The end of a problem has the level of that problem, but is good news.
+  if (event === "resolved") return icon("ok");
+  if (level === "error") return icon("bad");
+  return level === "warning" ? icon("warn") : el("span", { class: "dot" });
+}
+
 function timeline(events, shiftMs) {
   const date = event => new Date(event.at + shiftMs);
   const days = Map.groupBy(events, event => date(event).toLocaleDateString("en-GB", { dateStyle: "full" }));
   const entry = event => el("li", { "data-key": event.time },
     el("time", { class: "soft", datetime: event.time }, date(event).toLocaleTimeString("en-GB")),
-    Object.hasOwn(TONES, event.level) ? icon(TONES[event.level]) : el("span", { class: "dot" }),
-    el("p", {}, prose(event.words), clusterEvents && [" ", el("span", { class: "chip soft" }, name(event.host))]));
+    marker(event),
+    el("p", {}, clusterEvents && el("span", { class: "chip soft" }, name(event.host)), prose(event.words)));
   return [...days].map(([day, ofDay]) => [el("h3", {}, day), el("ol", { class: "timeline" }, ofDay.map(entry))]);
 }
 

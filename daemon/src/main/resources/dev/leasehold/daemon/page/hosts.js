@@ -55,13 +55,12 @@ function facts(host) {
   ].filter(Boolean).join(" · "));
 }
 
-/** @param host the sealed record of the host */
-function actions(host, guests, isOld) {
+function actions({ sealed: host, canMoveGuests }, guests, isOld) {
   const away = guests.filter(guest => guest.isAway && guest.sealed?.home === host.name).length;
   const hasGuests = guests.some(guest => guest.host === host.name && ["running", "paused"].includes(guest.state));
   return el("div", { class: "actions" },
     host.awaits_fencing && !isOld && button("fence", "Confirm fence", () => confirmFence(host), { class: "danger" }),
-    host.alive && [
+    canMoveGuests && [
       away && !host.drained && button("home", `Bring ${count(away, "guest")} home`, () => bringHome(host)),
       (!host.drained || hasGuests) && button("drain", "Drain", () => drain(host)),
       host.drained && button("end-drain", "End drain", () => endDrain(host)),
@@ -77,7 +76,7 @@ const card = (host, guests, isOld) =>
     trouble(host),
     memory(host),
     guestList(host),
-    el("footer", {}, facts(host), isAdmin() && host.sealed && actions(host.sealed, guests, isOld)));
+    el("footer", {}, facts(host), isAdmin() && host.sealed && actions(host, guests, isOld)));
 
 export function drawHosts({ report, hosts, guests }, isOld) {
   const [shown, pages] = pager.split(hosts);

@@ -154,7 +154,9 @@ export function hostRows(report, guests) {
   const sealed = new Map(report.cluster?.hosts.map(host => [host.name, host]));
   sealed.forEach(({ name }) => addIfMissing({ name, state: "unknown" }));
   const byHost = Map.groupBy(guests.filter(guest => !isOver(guest)), guest => guest.host);
-  return [...found].map(([key, seen]) => {
+  // A released host id, such as that of a fenced host, is no host unless a sealed record says so.
+  const isHost = ([key, host]) => host.state !== "left" || !report.cluster || sealed.has(key);
+  return [...found].filter(isHost).map(([key, seen]) => {
     const isDrained = seen.state === "alive" && report.drained_hosts.includes(key);
     const host = isDrained ? { ...seen, state: "drained" } : seen;
     return {
@@ -165,6 +167,7 @@ export function hostRows(report, guests) {
       urgency: hostUrgency(host),
       guests: byHost.get(host.name) ?? [],
       sealed: sealed.get(key),
+      canMoveGuests: sealed.get(key)?.alive && hostUrgency(host) === URGENCY.ok,
     };
   }).sort(urgentFirst);
 }
