@@ -13,8 +13,8 @@ const IDLE_POLL_MS = 10_000;
 /** systemd expands $ and % in a command, by rules that vary with its version, so neither may occur. */
 const PLAIN_ARGUMENT = /^[\w.=:-]+$/;
 
-/** The exit status after SIGINT, and the value of ExecMainCode for a process that a signal killed. */
-const INTERRUPTED = "130";
+/** The exit status after SIGTERM, and the value of ExecMainCode for a process that a signal killed. */
+const INTERRUPTED = "143";
 const KILLED = "2";
 
 const run = (...argv) => outputOf(spawn(argv));
@@ -44,6 +44,7 @@ class Job {
       started: unit.ExecMainStartTimestamp,
       state: !hasEnded ? "running" : unit.SubState === "exited" && unit.ExecMainStatus === "0" ? "done" : "failed",
       wasInterrupted: unit.ExecMainStatus === INTERRUPTED || unit.ExecMainCode === KILLED,
+      isStopping: unit.ActiveState === "deactivating",
       removal: unit.SubState === "failed" ? "reset-failed" : "stop",
     };
   }
@@ -91,16 +92,17 @@ class Job {
 
   card() {
     if (!this.#shown) return undefined;
-    const { title, started, state, wasInterrupted, output } = this.#shown;
+    const { title, started, state, isStopping, wasInterrupted, output } = this.#shown;
     const isRunning = state === "running";
-    const result = state === "failed" && wasInterrupted ? "interrupted" : state;
-    // As after Ctrl-C, the command itself aborts the migration that is under way.
-    const interrupt = () => run("systemctl", "kill", "--kill-who=main", "--signal=SIGINT", this.unit);
+    const result = isStopping ? "stopping" : state === "failed" && wasInterrupted ? "interrupted" : state;
+    // The command aborts its migration at the first signal. A second signal could leave a guest shut
+    // off, and "stop" sends only one, however often it is asked.
+    const interrupt = () => run("systemctl", "stop", "--no-block", this.unit);
     return el("section", { id: this.elementId, class: "card job", "data-key": this.unit, "data-state": state },
       el("header", {},
         isRunning ? spinner() : icon(state === "done" ? "ok" : "warn"),
         el("h2", { "aria-live": "polite" }, `${title}: ${result}`),
-        isRunning && this.canCancel && button("cancel", "Cancel", () => this.#attempt(interrupt)),
+        isRunning && !isStopping && this.canCancel && button("cancel", "Cancel", () => this.#attempt(interrupt)),
         !isRunning && button("dismiss", "Dismiss", () => this.#attempt(() => this.#removeEnded()))),
       this.#error && el("p", { class: "alert bad" }, this.#error),
       el("div", { class: "output", tabindex: 0 }, el("pre", {}, output || "No output yet.")),
