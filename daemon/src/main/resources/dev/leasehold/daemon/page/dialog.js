@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The dialog that precedes every action. It shows the command, and runs it when the user confirms.
 
-import { byId, draw, el } from "./dom.js";
+import { byId, draw, el, printable } from "./dom.js";
 import { outputOf, spawn } from "./session.js";
 import { button, icon, spinner } from "./widgets.js";
 
@@ -61,7 +61,7 @@ export function openDialog({ title, label, body, command, job, hasDryRun, isDang
       el("h2", {}, title), fields, dryRun.element, commandLine, failure, el("footer", {}, confirm, cancel)));
 
   function review() {
-    const line = argv(command()).map(quoted).join(" ");
+    const line = printable(argv(command()).map(quoted).join(" "));
     if (!hasDryRun) {
       confirm.disabled = !isReady();
     } else if (line !== commandLine.textContent) {

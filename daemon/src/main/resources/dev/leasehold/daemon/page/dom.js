@@ -4,7 +4,11 @@
 
 export const byId = id => document.getElementById(id);
 
-const present = children => children.flat(Infinity).filter(Boolean);
+/** Replaces the characters that could reverse a sentence, or act as keys if pasted into a terminal. */
+export const printable = text => text.replace(/(?![\t\n\r])[\p{Cc}\p{Bidi_Control}]/gu, "?");
+
+const present = children =>
+  children.flat(Infinity).filter(Boolean).map(child => (typeof child === "string" ? printable(child) : child));
 
 function fill(element, attributes, children) {
   for (const [name, value] of Object.entries(attributes)) {

@@ -147,6 +147,19 @@ class StatusPageLayoutTest {
   }
 
   @Test
+  void controlCharactersReachNeitherSentencesNorCommandsToCopy() throws Exception {
+    String forged = "kvm9%c%cid".formatted(0x202e, 3); // A right-to-left override, and Ctrl-C.
+    state.withObject("/events/0").put("words", forged);
+    state.withObject("/problem_lines/0").putArray("mute").add("host_without_ha").add(forged);
+    open();
+    type("#event-filter", "kvm9");
+    click("[data-action=mute]");
+
+    assertThat(browser.value(all("#events, dialog code", "textContent")))
+        .containsSubsequence("kvm9??id", "host_without_ha 'kvm9??id'");
+  }
+
+  @Test
   void fenceNeedsWaitingGuestAndTypedNameAndCurrentReport() throws Exception {
     state.withObject("/cluster/hosts/1").put("alive", false).put("awaits_fencing", true);
     state.withObject("/cluster/hosts/2").put("alive", false);
