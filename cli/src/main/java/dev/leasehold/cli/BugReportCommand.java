@@ -54,7 +54,10 @@ final class BugReportCommand extends Subcommand {
   private static final List<String> OWN_COMMANDS =
       List.of("--version", "status --all --no-wait", "check", "settings", "events --since 7d");
 
-  /** libvirt's logs are left out, because they quote QEMU's arguments, which may have secrets. */
+  /**
+   * The programs whose output the report includes. libvirt's logs are left out, because they quote
+   * QEMU's arguments, which may have secrets.
+   */
   private static final List<String> PROGRAMS =
       List.of(
           "date --iso-8601=seconds",

@@ -125,7 +125,10 @@ public final class DrainCommand extends Subcommand {
     return dryRun ? dryRun(host, drain) : host.exclusively(_ -> drain(host, drain, terminal));
   }
 
-  /** The host's name is left out, because version 0.4.0 does not take it. */
+  /**
+   * Returns the arguments for the drain on another host. They lack its name, because version 0.4.0
+   * does not take it.
+   */
   private List<String> forwardedArguments() {
     List<String> arguments = new ArrayList<>(List.of("drain"));
     if (dryRun) {

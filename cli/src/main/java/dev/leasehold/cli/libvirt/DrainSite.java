@@ -185,7 +185,7 @@ final class DrainSite implements Drain.DrainPort {
     return Forwarding.run(connections, host, task, arguments, this::isInterrupted);
   }
 
-  /** A second handler would take the first Ctrl-C for a second one. */
+  /** Installs the signal handler only once, because two handlers would count one Ctrl-C twice. */
   private void handleSignals() {
     if (!handlesSignals) {
       handlesSignals = true;

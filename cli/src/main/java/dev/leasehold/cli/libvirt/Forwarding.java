@@ -25,7 +25,10 @@ final class Forwarding {
   /** This variable is set for a forwarded command, which must not be forwarded again. */
   private static final String FORWARDED = "LEASEHOLD_FORWARDED";
 
-  /** The variable's value. Version 0.4.0 sends another value, and closes the input at once. */
+  /**
+   * The value of {@link #FORWARDED} if the sender keeps the input open. Version 0.4.0 sends another
+   * value, and closes the input at once.
+   */
   private static final String WITH_INPUT = "input";
 
   private static final long POLL_MILLIS = 100;

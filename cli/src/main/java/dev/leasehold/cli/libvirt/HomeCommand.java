@@ -164,7 +164,10 @@ public final class HomeCommand extends Subcommand {
     return host.exitCode(staying);
   }
 
-  /** Returns false if the guest stays away. Earlier moves took time, so the facts are read anew. */
+  /**
+   * Sends one guest home, and returns false if it stays away. The cluster's records are read anew,
+   * because earlier moves took time.
+   */
   private static boolean sendOne(UUID uuid, Relocation relocation) throws IOException, Failure {
     DrainSite host = relocation.host();
     FailoverFacts facts = host.facts().orElseThrow();

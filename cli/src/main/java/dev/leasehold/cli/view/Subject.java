@@ -302,7 +302,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         .orElse("");
   }
 
-  /** A remark if the guest is away from its home. */
+  /** Returns a remark if the guest is away from its home. */
   Optional<WhyAnswer> away(View view) {
     return reported(view)
         .filter(Report.Guest::isAway)

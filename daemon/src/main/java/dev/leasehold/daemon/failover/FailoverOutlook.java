@@ -113,7 +113,10 @@ final class FailoverOutlook {
     return diskFault;
   }
 
-  /** Returns the namesakes, the hosts without HA, and those whose guests would not all fail over. */
+  /**
+   * Returns the problems of namesakes, of hosts without HA, and of hosts whose guests would not all
+   * fail over.
+   */
   List<Problem> problems() {
     return problems;
   }

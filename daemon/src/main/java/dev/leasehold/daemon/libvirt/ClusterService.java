@@ -96,7 +96,7 @@ public final class ClusterService implements Service {
     return MemoryCapacity.of(config.restarts(), installed, committedMemory.getAsLong()).memory();
   }
 
-  /** Sets what tells the declared memory of this host's guests, in MiB. It must not block. */
+  /** Sets the supplier of the declared memory of this host's guests, in MiB. It must not block. */
   public void countGuestsBy(LongSupplier memory) {
     committedMemory = memory;
   }

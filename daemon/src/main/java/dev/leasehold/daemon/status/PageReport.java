@@ -74,7 +74,7 @@ final class PageReport {
     /** A client of the HTTP listener, who gets the events of this host. */
     LISTENER,
 
-    /** Another user than root at the daemon's socket, such as QEMU's, who gets no events. */
+    /** An unprivileged client of the daemon's socket, such as QEMU's user. It gets no events. */
     SOCKET_GROUP,
 
     /** Root at the daemon's socket, who also gets what the page needs for links and actions. */

@@ -212,8 +212,9 @@ final class ClusterReader {
   }
 
   /**
-   * Reads the policies anew, because a drain may have begun since the last snapshot. If that fails,
-   * the snapshot must do: a guest needs its record more than the right home.
+   * Reads the policies anew, because a drain may have begun since the last {@link ClusterSnapshot}.
+   * If the read fails, that snapshot's policies are used, because a wrong home does less harm than
+   * a missing record.
    */
   private Home.MovePolicies policiesOfMove(GuestRecord before) throws IOException {
     try {

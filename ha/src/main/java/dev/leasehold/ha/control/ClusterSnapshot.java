@@ -50,7 +50,7 @@ public record ClusterSnapshot(
       return made.orElseThrow();
     }
 
-    /** Returns the choice for each running HA guest. */
+    /** Returns where each running HA guest would fail over to, or why it would not. */
     public Collection<Placement.Choice> choices() {
       return forecast().choices();
     }

@@ -81,8 +81,8 @@ final class GuestController {
 
   /**
    * This host's attempts to restart a run whose record another start has replaced. They count again
-   * if that start fails and the record is put back. Otherwise two hosts whose starts fail would end
-   * each other's pauses, and try every few seconds.
+   * if that start fails and the record is put back. Otherwise two hosts whose starts fail would
+   * reset each other's retry delays, and try every few seconds.
    */
   private record Superseded(GuestRecord lost, GuestView.Attempts attempts) {}
 

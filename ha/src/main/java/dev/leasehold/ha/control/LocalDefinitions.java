@@ -18,7 +18,8 @@ import java.util.UUID;
 public interface LocalDefinitions {
 
   /**
-   * Returns a number that grows when a definition, an autostart setting or a request for parking
+   * Returns a number that grows when a definition, an autostart setting or a request to park
+   * snapshots
    * may have changed.
    */
   long version();

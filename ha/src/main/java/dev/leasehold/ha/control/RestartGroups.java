@@ -39,7 +39,8 @@ final class RestartGroups {
    * A guest of a group that runs or should run, and whose agent is not connected.
    *
    * @param run empty if the guest does not run
-   * @param until when its time is over, by the boot-time clock; empty until it starts, or holds up
+   * @param until when later groups stop waiting for it, by the boot-time clock; empty until it
+   * starts, or holds up
    *     another guest
    */
   private record Unready(String name, int rank, Optional<RunId> run, Optional<Long> until) {}
@@ -99,7 +100,10 @@ final class RestartGroups {
     return Optional.of(new Unready(guest.name(), guest.rank(), run, until));
   }
 
-  /** A host that was not seen to renew may have been off since it wrote its record and offer. */
+  /**
+   * Whether a recorded guest runs. Its host must have been seen to renew its lease, because the
+   * record may predate a power cut.
+   */
   private static boolean runs(GuestRecord guest, ClusterSnapshot cluster) {
     return guest.run().end() == End.NONE
         && !guest.tried()

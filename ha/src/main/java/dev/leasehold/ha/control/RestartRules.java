@@ -493,8 +493,8 @@ final class RestartRules {
   }
 
   /**
-   * Holds back a guest for {@code restart_wait}. A drain would give up a cold move that waits, and
-   * a guest whose start has failed has waited already.
+   * Holds back a guest for {@code restart_wait}. A cold move is exempt, because its drain would
+   * time out. So is a guest whose start has failed, because it has waited already.
    */
   private Optional<Decision> forEarlierGroup() {
     return view.turn()
@@ -504,7 +504,10 @@ final class RestartRules {
         .map(it -> notDue(GROUP_NOT_READY, it.what(), host.timeOf(it.until())));
   }
 
-  /** An obstacle of this host alone raises no alarm while the other hosts hold the guest back. */
+  /**
+   * Replaces a refusal that concerns only this host with the wait for an earlier restart group, if
+   * there is such a wait. Another host may start the guest afterwards, so no alarm is due yet.
+   */
   private Decision unlessOthersWait(Decision refused) {
     return !downtime.isDown() && List.of(NO_ROOM, HOST_DRAINED, HOST_UNFIT).contains(refused.reason())
         ? forEarlierGroup().orElse(refused)

@@ -362,7 +362,10 @@ final class RunRecorder {
           .filter(run -> run.machine().equals(ports.settings().machine()));
     }
 
-    /** The home is decided once for each process, even if a late write replaces its record. */
+    /**
+     * Returns the guest's home. It is decided once for each process, even if a late write replaces
+     * its record.
+     */
     private Home home() throws IOException {
       Optional<GuestRecord> decided =
           own.or(() -> written.filter(it -> it.isOf(ports.settings().machine(), process.id())));

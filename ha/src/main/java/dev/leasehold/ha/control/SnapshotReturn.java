@@ -39,7 +39,10 @@ final class SnapshotReturn {
     this.notBefore = ports.nanos();
   }
 
-  /** Does no I/O unless the list is parked. Then it blocks on storage and on libvirt. */
+  /**
+   * Gives a parked list back to libvirt, unless a command still wants it parked. Blocks on storage
+   * and on libvirt, but only if a list is parked.
+   */
   void runIfDue() throws IOException {
     if (!ledger.mayHaveParkedSnapshots()
         || ports.nanos() - notBefore < 0
@@ -49,7 +52,7 @@ final class SnapshotReturn {
     }
     Optional<RecordWithArchive> kept = ledger.readKept();
     Optional<String> parking = kept.isPresent() ? kept.get().archive().parking() : Optional.empty();
-    // If a command has made this request, it is seen now, even if it was not seen above.
+    // The request is checked again, because a command may have made it while the record was read.
     if (parking.isPresent()
         && !ports.definitions().isParkingRequested(ledger.uuid())
         && isSettledHere(kept.get().record())
@@ -70,7 +73,7 @@ final class SnapshotReturn {
         : stops.isShutOffHere(record);
   }
 
-  /** Returns false if the attempt is to be repeated. */
+  /** Gives the parked snapshots to libvirt. Returns false if the attempt is to be repeated. */
   private boolean restore(RecordWithArchive kept) {
     try {
       Optional<String> refusal = ports.starts().restoreSnapshots(kept);
@@ -92,7 +95,10 @@ final class SnapshotReturn {
     return false;
   }
 
-  /** Ends a parking, unless the next migration has begun meanwhile. */
+  /**
+   * Removes the parking mark from the guest's record, unless the next migration has begun
+   * meanwhile.
+   */
   private boolean end(Optional<String> parking) throws IOException {
     Optional<RecordWithArchive> kept = ledger.readKept();
     if (kept.isEmpty()

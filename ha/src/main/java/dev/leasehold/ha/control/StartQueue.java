@@ -54,7 +54,7 @@ final class StartQueue {
   private Optional<GuestController> firstPending = Optional.empty();
   private boolean isRoomAwaited;
 
-  /** The MiB that are left; empty until a guest asks for its turn. */
+  /** The MiB that this host has left for guests; empty until a guest asks for its turn. */
   private Optional<Long> left = Optional.empty();
 
   private record Plan(MembershipView hosts, FailoverPlan placement) {}

@@ -123,7 +123,10 @@ public final class HostInventory {
     return with(records);
   }
 
-  /** Like {@link #next}, for an inventory that knows by these records which guests have run. */
+  /**
+   * Like {@link #next}, but the result also has the guests' records, which tell whether a namesake
+   * has run.
+   */
   HostInventory with(List<GuestRecord> current) {
     return new HostInventory(root, definitions, statusFiles, current);
   }

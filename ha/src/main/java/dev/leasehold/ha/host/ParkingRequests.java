@@ -18,7 +18,10 @@ import java.util.UUID;
  * GuestArchive#PARKED}). A request counts only while its command lives.
  */
 public record ParkingRequests(Path directory) {
-  /** The requests are not on the system disk, whose failure may be the reason for a drain. */
+  /**
+   * This host's requests. They are not on the system disk, whose failure may be the reason for a
+   * drain.
+   */
   public static final ParkingRequests OF_HOST =
       new ParkingRequests(LastStart.directory().resolveSibling("parking"));
 

@@ -23,7 +23,7 @@ public final class ReturnCheck {
   private final Map<String, Boolean> differsByUri = new HashMap<>();
 
   /**
-   * Asks nothing yet.
+   * Creates the check, without calling libvirt.
    *
    * @param nanos a clock that never jumps
    */

@@ -126,7 +126,7 @@ public final class StartCheck {
     return firstUnmet(need -> isLeftToLibvirt(need) ? Optional.empty() : lacks(need, host));
   }
 
-  /** Whether it is only a doubt if the host does not meet a need. */
+  /** Whether libvirt is asked to start the guest even if the host does not meet this need. */
   private boolean isLeftToLibvirt(Need need) {
     return switch (need.kind()) {
       case NETWORK, INTERFACE, FILTER, SECRET, PROGRAM, PORT, PROCESSOR, NUMA_NODE, DIRECTORY -> true;
@@ -222,7 +222,7 @@ public final class StartCheck {
     if (veto.isPresent()) {
       return veto;
     }
-    // A libvirt that does not answer cannot decide either.
+    // An unresponsive libvirt is a veto, because a doubt leaves the decision to libvirt.
     Predicate<FailoverObstacle> isNoAnswer = FailoverObstacle.LIBVIRT_UNRESPONSIVE::equals;
     Optional<FailoverObstacle> ofEmulation = libvirt.lacks(needs.emulation());
     return ofEmulation

@@ -9,7 +9,7 @@ import java.time.Duration;
  * that reach no higher percentage, so a large guest gets more time. Not thread-safe.
  */
 public final class Convergence {
-  /** The rule, for the help and the output of commands. */
+  /** Says when a migration is given up, for the help and the output of commands. */
   public static final String RULE =
       """
       A migration is given up after 10 minutes without progress. A guest with more

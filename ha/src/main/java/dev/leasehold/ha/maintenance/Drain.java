@@ -77,7 +77,7 @@ public final class Drain {
     Optional<FailoverFacts> facts() throws IOException;
 
     /**
-     * Returns those of some hosts to which a migration cannot connect. Each host is tried once, and
+     * Returns the hosts in a list to which a migration cannot connect. Each host is tried once, and
      * the user is then told how to mend its connection.
      */
     List<String> unconnected(List<String> hosts);

@@ -260,7 +260,10 @@ final class DrainPlan {
     return step;
   }
 
-  /** The named target's libvirt has answered, so a target that seems offline may have just booted. */
+  /**
+   * Whether the target that the user has named may still be joining after a boot: its libvirt has
+   * answered, but no other host has a live offer.
+   */
   private boolean isTargetJoining() {
     return request.target().filter(request::allows).isPresent()
         && facts.liveOffers().stream().allMatch(it -> it.machine().equals(request.machine()));

@@ -283,7 +283,8 @@ public final class GuestMover {
 
   /**
    * Waits until the guest's host has given the parked list to its libvirt, and returns a warning if
-   * it has not. If the record was lost meanwhile, this command has the last copy, and gives that.
+   * it has not. If the record was lost meanwhile, this command has the last copy of the list, and
+   * gives that copy to libvirt itself.
    */
   private Optional<String> awaitSnapshots(Libvirt libvirt, RecordWithArchive kept) {
     String fault;

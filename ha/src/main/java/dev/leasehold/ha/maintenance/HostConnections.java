@@ -29,7 +29,10 @@ public final class HostConnections {
 
   private static final int LIMIT_SECONDS = 30;
 
-  /** Each tried host logs in here, and sshd drops logins when ten are under way. */
+  /**
+   * How many hosts are tried at once. Each of them logs in to this host, and sshd drops logins when
+   * ten are under way.
+   */
   private static final int MAX_PARALLEL = 8;
 
   private static final int TIMED_OUT = 124;
@@ -197,7 +200,10 @@ public final class HostConnections {
                 : addAddress(from, to, name)));
   }
 
-  /** If ssh cannot ask the other host, that host is assumed to be configured like this one. */
+  /**
+   * Whether a host's libvirt is configured with its own migration address or ports. If ssh cannot
+   * ask the host, that host is assumed to be configured like this one.
+   */
   private boolean hasOwnAddressOrPorts(String host) {
     int code =
         run(host, "grep", "-Eq", "^\\s*migration_(host|port_min)", "/etc/libvirt/qemu.conf").code();

@@ -116,7 +116,10 @@ public record StoppedGuestMover(
         : Optional.empty();
   }
 
-  /** Asks the guest's host for what a move would leave there. Only a run records snapshots. */
+  /**
+   * Asks the guest's host for what a move would leave there. That is saved memory, or snapshots
+   * that the record lacks because they were taken after the guest's last run.
+   */
   private Optional<String> leftBehind(GuestRecord record) throws IOException {
     List<String> recorded = unchanged(record).archive().snapshots().names();
     Virsh there = Virsh.at(config.maintenance().uriOf(record.run().host()));

@@ -8,8 +8,9 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * What a guest's record says of its home: the host where a person last put the guest, or has said
- * that it belongs. Whoever records a move notes the home in the record, and {@code leasehold home
+ * What a guest's record says of its home: the host where a person last put the guest, or to which a
+ * person has assigned it. Whoever records a move notes the home in the record, and {@code leasehold
+ * home
  * --set} writes an {@link Assignment} into the guest's policy. An assignment counts until a move by
  * a person overrides its id, so the later of the two wins, and no clocks are compared.
  *

@@ -15,7 +15,8 @@ import java.util.stream.Stream;
 
 /**
  * A definition on this host that has the name of a recorded guest, but another UUID. A playbook
- * makes such a definition when it misses a guest that has moved away. libvirt then refuses the
+ * makes such a definition when it does not find a guest that has moved away. libvirt then refuses
+ * the
  * recorded guest on this host. {@link #kind} is the one rule for what happens to a namesake.
  *
  * @param guest the record of the guest whose name the definition has
@@ -34,15 +35,18 @@ public record Namesake(
 
   /** What a namesake is. All kinds but the first are left alone, and keep the guest away. */
   public enum Kind {
-    /** It has no data of its own, and is put aside when the guest arrives. */
+    /** The namesake has no data of its own, and is put aside when the guest arrives. */
     HARMLESS,
-    /** It has run on the guest's disks, so only a person can say which of the two is to stay. */
+    /** The namesake has run on the guest's disks, so a person must choose between them. */
     HAS_RUN,
-    /** It has a disk that is not the guest's, or no disk at all. */
+    /** The namesake has a disk that is not the guest's, or no disk at all. */
     OTHER_DISKS,
-    /** libvirt has saved memory under its name. */
+    /** libvirt has saved memory under the namesake's name. */
     SAVED_MEMORY,
-    /** It has a process, has run on other disks, or one of the two was deleted or forgotten. */
+    /**
+     * The namesake has a process or a record of its own, or the recorded guest is deleted,
+     * forgotten or bound to its host.
+     */
     OTHER_GUEST
   }
 
@@ -131,7 +135,8 @@ public record Namesake(
   }
 
   /**
-   * Returns the problems that the namesakes on a host are. The failover check reports the kinds
+   * Returns the problems to report for the namesakes on a host. The failover check reports the
+   * kinds
    * that are mere obstacles.
    *
    * @param finder returns that host's namesake of a guest

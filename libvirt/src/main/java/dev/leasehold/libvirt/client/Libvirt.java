@@ -47,7 +47,7 @@ public interface Libvirt extends Capabilities {
   /** Returns the state of a guest, which need not exist. */
   DomainState state(UUID guest) throws LibvirtException;
 
-  /** Whether a guest with another UUID than this one has a name, be it defined or running. */
+  /** Whether a defined or running guest has this name, but another UUID than {@code guest}. */
   boolean hasOtherCalled(String name, UUID guest) throws LibvirtException;
 
   /** Returns the persistent definition of a guest, with its passwords. */

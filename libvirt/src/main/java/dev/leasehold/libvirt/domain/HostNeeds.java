@@ -103,7 +103,10 @@ public record HostNeeds(
         .intern();
   }
 
-  /** libvirt would delete the guest's TPM state with a trial definition that names its path. */
+  /**
+   * Removes the path of the state from a TPM element. Otherwise libvirt would delete the guest's
+   * real TPM state when a trial guest is undefined.
+   */
   private static XmlElement withoutStatePath(XmlElement tpm) {
     return tpm.changing(
         "backend",

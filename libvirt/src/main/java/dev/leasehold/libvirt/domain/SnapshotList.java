@@ -170,7 +170,8 @@ public record SnapshotList(List<Snapshot> snapshots) {
 
   /**
    * Adds the snapshots that were taken on a host while its libvirt lacked this list. They descend
-   * from the current snapshot of this list. One that repeats a name takes the place of its namesake.
+   * from the current snapshot of this list. A new snapshot replaces an older snapshot of the same
+   * name.
    *
    * @param arrival when the guest came to that host. Older snapshots that only that host lists are
    *     left from an earlier stay, and have been deleted since

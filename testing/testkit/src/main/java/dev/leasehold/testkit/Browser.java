@@ -51,7 +51,7 @@ public final class Browser implements AutoCloseable {
             .join();
   }
 
-  /** Starts one; all its files are in a directory that {@link #close} removes. */
+  /** Starts a browser; all its files are in a directory that {@link #close} removes. */
   public static Browser start() throws Exception {
     Path profile = Files.createTempDirectory("leasehold-web"); // short: it has a socket in it
     List<String> line = new ArrayList<>(List.of(PROGRAM.toString()));
@@ -123,7 +123,7 @@ public final class Browser implements AutoCloseable {
     }
   }
 
-  /** As wide and high, in light or dark. */
+  /** Sets the size of the viewport, and the light or dark colour scheme. */
   public void setViewport(int width, int height, boolean dark) throws InterruptedException {
     ask(
         "Emulation.setDeviceMetricsOverride",
@@ -193,9 +193,9 @@ public final class Browser implements AutoCloseable {
     }
   }
 
-  /** In good order if it can, so that nobody writes into its profile any more. */
+  /** Ends the browser, cleanly if possible, so that no process writes into its profile any more. */
   private static void end(Process process, Path profile) throws InterruptedException, IOException {
-    // Java finds descendants by the process id alone, which is a stranger's once this has exited.
+    // Java finds descendants by the process id alone, which may be reused after the exit.
     List<ProcessHandle> children = process.descendants().filter(_ -> process.isAlive()).toList();
     process.destroy();
     if (!process.waitFor(20, TimeUnit.SECONDS)) {
