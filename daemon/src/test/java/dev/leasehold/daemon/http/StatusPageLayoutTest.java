@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.sun.net.httpserver.HttpExchange;
-import com.sun.net.httpserver.HttpServer;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.Headline;
 import dev.leasehold.testkit.Browser;
@@ -13,7 +12,6 @@ import dev.leasehold.testkit.Needs;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.net.InetSocketAddress;
 import java.net.URLConnection;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -54,7 +52,7 @@ class StatusPageLayoutTest {
 
   private ObjectNode state;
   private volatile String served = "";
-  private HttpServer server;
+  private HttpListener server;
 
   @BeforeAll
   static void startBrowser() throws Exception {
@@ -72,14 +70,13 @@ class StatusPageLayoutTest {
   @BeforeEach
   void startServer() throws IOException {
     state = state();
-    server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-    server.createContext("/", this::answer);
-    server.start();
+    // A plain HttpServer that came first would leave all listeners of this JVM without limits.
+    server = HttpListener.start(ListenAddress.parse("127.0.0.1:0"), this::answer);
   }
 
   @AfterEach
   void stopServer() throws InterruptedException {
-    server.stop(0);
+    server.close();
     browser.open("about:blank");
   }
 
@@ -196,7 +193,7 @@ class StatusPageLayoutTest {
 
   private void open() throws InterruptedException {
     publish();
-    browser.open("http://127.0.0.1:" + server.getAddress().getPort() + "/index.html");
+    browser.open("http://127.0.0.1:" + server.address().getPort() + "/index.html");
     browser.until(all("#guests", "innerText"), "web-shop-7");
   }
 
