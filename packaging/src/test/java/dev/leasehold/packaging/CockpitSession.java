@@ -32,11 +32,23 @@ final class CockpitSession implements AutoCloseable {
   void logIn() throws Exception {
     host.ok("useradd -m -G sudo alice && echo alice:" + PASSWORD + " | chpasswd");
     browser.setViewport(1280, 900, /* dark= */ false);
+    try {
+      reachShell();
+    } catch (AssertionError e) {
+      // Cockpit ends a session whose browser has not connected within 15 s, which a busy machine
+      // can exceed. Our page has no part in that.
+      System.err.println("the first login to Cockpit has failed: " + e.getMessage());
+      reachShell();
+    }
+    awaitText("#read-only", "administrative access");
+  }
+
+  private void reachShell() throws Exception {
     browser.open("http://" + forwardedAddress() + "/leasehold");
     type("#login-user-input", "alice");
     type("#login-password-input", PASSWORD);
     clickIn(SHELL, "#login-button");
-    awaitText("#read-only", "administrative access");
+    await(SHELL, "#super-user-indicator .ct-locked", "true");
   }
 
   /** The address is a random one of the loopback, so that no other test takes its port first. */
