@@ -13,8 +13,10 @@ const IDLE_POLL_MS = 10_000;
 /** systemd expands $ and % in a command, by rules that vary with its version, so neither may occur. */
 const PLAIN_ARGUMENT = /^[\w.=:-]+$/;
 
-/** The exit status after SIGTERM, and the value of ExecMainCode for a process that a signal killed. */
-const INTERRUPTED = "143";
+/** The exit status of a command that was stopped on this host, or on the host to which it was forwarded. */
+const INTERRUPTED = ["143", "130"];
+
+/** The value of ExecMainCode for a process that a signal has killed. */
 const KILLED = "2";
 
 const run = (...argv) => outputOf(spawn(argv));
@@ -43,7 +45,7 @@ class Job {
       title: unit.Description,
       started: unit.ExecMainStartTimestamp,
       state: !hasEnded ? "running" : unit.SubState === "exited" && unit.ExecMainStatus === "0" ? "done" : "failed",
-      wasInterrupted: unit.ExecMainStatus === INTERRUPTED || unit.ExecMainCode === KILLED,
+      wasInterrupted: INTERRUPTED.includes(unit.ExecMainStatus) || unit.ExecMainCode === KILLED,
       isStopping: unit.ActiveState === "deactivating",
       removal: unit.SubState === "failed" ? "reset-failed" : "stop",
     };
