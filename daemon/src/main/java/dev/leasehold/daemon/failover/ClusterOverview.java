@@ -10,6 +10,7 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.daemon.events.HostAlarms;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.ha.control.ClusterSnapshot;
 import dev.leasehold.ha.control.Decision;
 import dev.leasehold.ha.control.GuestReason;
@@ -82,7 +83,9 @@ final class ClusterOverview {
   void reportUnresponsiveHosts() {
     Optional<ClusterSnapshot> fresh =
         scheduler.lastSnapshot().filter(it -> it.readAt() != reportedAt && !it.keys().isEmpty());
-    if (fresh.isEmpty()) {
+    // Storage that refuses this host's renewal may refuse those of the others, too.
+    if (fresh.isEmpty()
+        || lockspace().filter(it -> it.survivesOutage() || it.lastResult().isPresent()).isPresent()) {
       return;
     }
     reportedAt = fresh.get().readAt();
@@ -93,6 +96,10 @@ final class ClusterOverview {
         .filter(host -> !alarms.isUnresponsive(FailoverService.LOCKSPACE, host))
         .limit(HostAlarms.MAX_LISTED)
         .forEach(host -> alarms.foundUnresponsive(FailoverService.LOCKSPACE, host));
+  }
+
+  private Optional<LockspaceView> lockspace() {
+    return context.manager().lockspaces().find(FailoverService.LOCKSPACE);
   }
 
   /** Whether a problem of the cluster may last although the report lacks it. */
@@ -169,9 +176,13 @@ final class ClusterOverview {
 
   /** Adds the guests, the offline hosts and the problems of failover to a report. */
   void report(Report.Builder report) {
-    Optional<ClusterSnapshot> cluster = scheduler.lastSnapshot().filter(scheduler::isCurrent);
+    // Storage that refuses only writes can still be read, but its heartbeats then prove nothing.
+    boolean isOutage = lockspace().filter(LockspaceView::survivesOutage).isPresent();
+    Optional<ClusterSnapshot> cluster =
+        scheduler.lastSnapshot().filter(it -> !isOutage && scheduler.isCurrent(it));
     List<GuestScheduler.Status> all =
         scheduler.status().stream()
+            .map(it -> isOutage ? new GuestScheduler.Status(it.record(), inOutage(it.decision()), it.hasHa()) : it)
             .sorted(Comparator.comparing(it -> it.record().guest().name()))
             .toList();
     List<Guest> guests = all.stream().flatMap(it -> row(it, cluster).stream()).toList();
@@ -201,7 +212,23 @@ final class ClusterOverview {
     cluster.ifPresent(it -> reportHosts(it, report));
     scheduler.problems().forEach(it -> report.addProblem(problemOf(it, ports.settings().store())));
     refusals.forEach(report::addProblem);
-    outlook.ifPresent(it -> forecasts(it, cluster, guests).forEach(report::addProblem));
+    outlook.stream()
+        .flatMap(it -> forecasts(it, cluster, guests).stream())
+        .filter(it -> !isOutage || it.kind() != ProblemKind.HOST_LOSS_NOT_COVERED)
+        .forEach(report::addProblem);
+  }
+
+  /** Shows a decision that rests on missed heartbeats alone as if the store could not be read. */
+  static Decision inOutage(Decision decision) {
+    boolean isByHeartbeats =
+        switch (decision.reason()) {
+          case HOST_UNRESPONSIVE, HOST_UNRESPONSIVE_WITH_OBSTACLE, NOT_FENCED ->
+              decision.downtime().isEmpty();
+          default -> false;
+        };
+    return isByHeartbeats
+        ? Decision.of(GuestState.UNKNOWN, GuestReason.CLUSTER_UNREADABLE)
+        : decision;
   }
 
   /**

@@ -209,8 +209,12 @@ final class EngineKnowledge implements HostKnowledge {
           .forEach(host -> hosts.put(host.hostId(), host));
     }
     boolean isRecent = about.here().filter(it -> !it.isRenewalOverdue()).isPresent();
+    boolean isOutage = view.filter(LockspaceView::survivesOutage).isPresent();
     for (SeenHost read : scanned) {
       SeenHost watched = hosts.get(read.hostId());
+      if (isOutage && watched != null && read.isUnresponsive()) {
+        continue; // Storage that is full can be read, but takes no host's renewal.
+      }
       hosts.put(
           read.hostId(),
           watched != null

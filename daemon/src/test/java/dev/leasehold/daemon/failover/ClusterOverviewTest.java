@@ -4,6 +4,9 @@ package dev.leasehold.daemon.failover;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.Liveness;
+import dev.leasehold.ha.control.Decision;
+import dev.leasehold.ha.control.GuestReason;
+import dev.leasehold.ha.control.GuestState;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.MemoryCapacity;
@@ -40,6 +43,18 @@ class ClusterOverviewTest {
         .isTrue();
     assertThat(ClusterOverview.isRebooting(Liveness.LEFT, wait, day, wait)).isFalse();
     assertThat(ClusterOverview.isRebooting(Liveness.DEAD, minute, minute, wait)).isFalse();
+  }
+
+  @Test
+  void anOutageAnnouncesNeitherFailoverNorFencingButKeepsAFailure() {
+    Decision unknown = Decision.of(GuestState.UNKNOWN, GuestReason.CLUSTER_UNREADABLE);
+    Decision coming = Decision.of(GuestState.FAILING_OVER, GuestReason.HOST_UNRESPONSIVE);
+    Decision unfenced = Decision.of(GuestState.WAITING_FOR_FENCING, GuestReason.NOT_FENCED);
+    Decision failed = Decision.of(GuestState.FAILED, GuestReason.LOST_WITHOUT_HA);
+
+    assertThat(ClusterOverview.inOutage(coming)).isEqualTo(unknown);
+    assertThat(ClusterOverview.inOutage(unfenced)).isEqualTo(unknown);
+    assertThat(ClusterOverview.inOutage(failed)).isEqualTo(failed);
   }
 
   private static Offer unfitOffer(int id) {

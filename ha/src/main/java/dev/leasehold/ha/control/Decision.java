@@ -23,7 +23,7 @@ public record Decision(
     Optional<Downtime> downtime) {
 
   /** Returns a decision that asks for no action. */
-  static Decision of(GuestState state, GuestReason reason, Object... details) {
+  public static Decision of(GuestState state, GuestReason reason, Object... details) {
     return new Decision(
         state, reason, List.of(details), Optional.empty(), Action.NONE, Optional.empty());
   }

@@ -93,7 +93,12 @@ public record StoreReport(
    * @param shown when the state that is shown was read
    */
   public Optional<String> staleness(Optional<Instant> shown, Instant now) {
-    return fault.map(it -> it.failure().firstLine() + "; " + age(shown, now));
+    // Reads may succeed during an outage, but what they find is as old as that outage.
+    Optional<Instant> outageBegan =
+        here.filter(it -> it.health() == DaemonSpace.Health.OUTAGE)
+            .map(it -> now.minus(it.unrenewed()));
+    Optional<Instant> asOf = shown.map(at -> outageBegan.filter(at::isAfter).orElse(at));
+    return fault.map(it -> it.failure().firstLine() + "; " + age(asOf, now));
   }
 
   /** Says when the storage was read last, and how long ago that is. */

@@ -152,6 +152,7 @@ public record SeenHost(
       return manager.lockspaces().hosts(lockspace.spec().name(), OptionalLong.empty()).stream()
           .filter(host -> host.timestamp() != 0 || host.ownerName().length() != 0)
           .map(host -> of(host, lockspace.ioTimeout(), boot, now))
+          .map(host -> lockspace.survivesOutage() && host.hostId != lockspace.spec().hostId() ? host.inOutage() : host)
           .toList();
     } catch (LeaseException e) {
       return List.of();
@@ -237,6 +238,11 @@ public record SeenHost(
     return isUnresponsive() && age.heartbeat().mark() != Heartbeat.Mark.FENCED
         ? with(Liveness.UNKNOWN, age)
         : this;
+  }
+
+  /** Shows an unresponsive host as unknown, because the storage may refuse its renewals, too. */
+  SeenHost inOutage() {
+    return liveness == Liveness.UNRESPONSIVE ? with(Liveness.UNKNOWN, age) : this;
   }
 
   private SeenHost seenToRenew() {

@@ -59,6 +59,14 @@ class SeenHostTest {
         .containsExactly("2 []", "3 []");
   }
 
+  @Test
+  void anOutageNamesNoTimeForTheDisksOfASilentHostAndRevivesNoDeadOne() {
+    SeenHost silent = host(2, "kvm2", Liveness.UNRESPONSIVE, 70).inOutage();
+    assertThat(silent.stateText()).isEqualTo("unknown");
+    assertThat(silent.json("kvm2").freeAt()).isEmpty();
+    assertThat(host(2, "kvm2", Liveness.DEAD, 200).inOutage().stateText()).isEqualTo("dead");
+  }
+
   /** The present promise ends in 20 s, and the tolerance in 15 minutes. */
   @Test
   void aHostThatSurvivesAnOutageIsAliveUntilTheToleranceEnds() {
