@@ -136,7 +136,9 @@ final class BugReportCommand extends Subcommand {
       return ConfFile.readOrEmpty(file).settings().stream()
           .map(
               it ->
-                  it.key() + " = " + (PUBLIC_KEYS.contains(it.key()) ? it.value().shown() : OMITTED))
+                  it.key()
+                      + " = "
+                      + (PUBLIC_KEYS.contains(it.key()) ? it.value().shown() : OMITTED))
           .collect(Collectors.joining("\n"));
     } catch (ConfException e) {
       return e.message();

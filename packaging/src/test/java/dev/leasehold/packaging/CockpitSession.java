@@ -53,7 +53,8 @@ final class CockpitSession implements AutoCloseable {
 
   /** The address is a random one of the loopback, so that no other test takes its port first. */
   private String forwardedAddress() throws Exception {
-    InetAddress own = InetAddress.ofLiteral("127.9.0." + ThreadLocalRandom.current().nextInt(1, 255));
+    InetAddress own =
+        InetAddress.ofLiteral("127.9.0." + ThreadLocalRandom.current().nextInt(1, 255));
     int port;
     try (ServerSocket probe = new ServerSocket(0, 1, own)) {
       port = probe.getLocalPort();
@@ -111,7 +112,8 @@ final class CockpitSession implements AutoCloseable {
   }
 
   private void type(String selector, String text) {
-    await(SHELL, selector, "(it.focus(), document.execCommand('insertText', false, '" + text + "'))");
+    await(
+        SHELL, selector, "(it.focus(), document.execCommand('insertText', false, '" + text + "'))");
   }
 
   /** Waits until an element is visible and enabled, and an expression about {@code it} is true. */

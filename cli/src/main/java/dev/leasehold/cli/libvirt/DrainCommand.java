@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
-import dev.leasehold.console.HostPorts;
-import java.time.Duration;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
@@ -14,6 +13,7 @@ import dev.leasehold.ha.placement.Homes;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -56,7 +56,6 @@ public final class DrainCommand extends Subcommand {
   /** How long the end of a drain waits for its host, before it tries to bring the guests back. */
   private static final Duration RETURN = Duration.ofMinutes(5);
 
-
   @Option(
       names = "--dry-run",
       description = "Show what would happen to each guest, and change nothing.")
@@ -96,9 +95,7 @@ public final class DrainCommand extends Subcommand {
     if (!ends && bringBack) {
       throw new UsageException("--bring-back needs --end");
     }
-    return DrainSite.run(
-        terminal,
-        host -> ends ? end(host, terminal) : begin(host, terminal));
+    return DrainSite.run(terminal, host -> ends ? end(host, terminal) : begin(host, terminal));
   }
 
   private int begin(DrainSite host, Terminal terminal) throws IOException, Failure {
@@ -186,7 +183,8 @@ public final class DrainCommand extends Subcommand {
               if (!recorded.contains(guest.uuid())) {
                 waysBack.add(
                     "Guest %s has no record, and so no home. To bring it back, run on %s: leasehold migrate %s %s"
-                        .formatted(guest.name(), to, ShellWord.of(guest.name()), ShellWord.of(name)));
+                        .formatted(
+                            guest.name(), to, ShellWord.of(guest.name()), ShellWord.of(name)));
               }
             });
     waysBack.forEach(host::printLine);
@@ -201,8 +199,7 @@ public final class DrainCommand extends Subcommand {
   private static void adoptHomeless(DrainSite host) throws IOException {
     Homes homes = host.homes().orElseThrow();
     for (GuestRecord guest : homes.facts().running()) {
-      if (guest.run().machine().equals(host.machine().id())
-          && homes.of(guest).isEmpty()) {
+      if (guest.run().machine().equals(host.machine().id()) && homes.of(guest).isEmpty()) {
         HomeCommand.assign(host, guest, host.machine().name());
       }
     }
@@ -253,10 +250,12 @@ public final class DrainCommand extends Subcommand {
     }
   }
 
-  private static boolean wantsBack(List<GuestRecord> away, String name, DrainSite host, Terminal terminal) {
+  private static boolean wantsBack(
+      List<GuestRecord> away, String name, DrainSite host, Terminal terminal) {
     host.printLine(
         "Away from %s: %s."
-            .formatted(name, String.join(", ", away.stream().map(it -> it.guest().name()).toList())));
+            .formatted(
+                name, String.join(", ", away.stream().map(it -> it.guest().name()).toList())));
     if (agrees(terminal, "Bring these guests back now?")) {
       return true;
     }

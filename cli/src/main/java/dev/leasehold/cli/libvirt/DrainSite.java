@@ -156,8 +156,7 @@ final class DrainSite implements Drain.DrainPort {
    * Prepares the moves of the chosen guests. A mistyped target is refused before anything is
    * changed. The cluster's records cannot tell, because the user may name a host that has no HA.
    */
-  Drain prepare(Optional<String> target, boolean mayMoveCold)
-      throws Failure {
+  Drain prepare(Optional<String> target, boolean mayMoveCold) throws Failure {
     if (target.isPresent() && !unconnected(List.of(target.get())).isEmpty()) {
       throw new Failure(
           ExitCode.NO,

@@ -49,7 +49,8 @@ final class Forwarding {
       BooleanSupplier isInterrupted)
       throws IOException, Failure {
     Optional<List<String>> ssh =
-        connections.bySsh(host, prefixed(arguments, "env", FORWARDED + "=" + WITH_INPUT, "leasehold"));
+        connections.bySsh(
+            host, prefixed(arguments, "env", FORWARDED + "=" + WITH_INPUT, "leasehold"));
     String remedy = "";
     if (ssh.isPresent() && !isForwarded()) {
       int code = await(ssh.get(), isInterrupted);
@@ -57,7 +58,10 @@ final class Forwarding {
         return code;
       }
       remedy =
-          connections.attempt(List.of(host), false).getFirst().outward()
+          connections
+              .attempt(List.of(host), false)
+              .getFirst()
+              .outward()
               .map(it -> "\nTo mend the connection, " + it.remedy())
               .orElse("");
     }

@@ -186,7 +186,8 @@ public final class HomeCommand extends Subcommand {
                 "its home was retired; to name another: leasehold home %s --set HOST"
                     .formatted(ShellWord.of(name)));
     if (obstacle.isPresent()) {
-      host.printLine("guest %s stays on %s: %s".formatted(name, guest.run().host(), obstacle.get()));
+      host.printLine(
+          "guest %s stays on %s: %s".formatted(name, guest.run().host(), obstacle.get()));
       return false;
     }
     return relocation.move(uuid.toString(), home) == ExitCode.OK.number();

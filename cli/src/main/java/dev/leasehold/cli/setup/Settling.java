@@ -109,7 +109,8 @@ final class Settling {
     terminal.print((status.out() + status.err()).lines().findFirst().orElse("") + "\n");
     printToDo(plan.toDo().isEmpty() ? missingForHa() : plan.toDo(), terminal);
     printToDo(
-        FailoverInquiry.tryConnections(leases, Configuration.read(Optional.empty()).config(), terminal)
+        FailoverInquiry.tryConnections(
+                leases, Configuration.read(Optional.empty()).config(), terminal)
             .stream()
             .map(it -> it.cause() + "; " + it.remedy())
             .toList(),

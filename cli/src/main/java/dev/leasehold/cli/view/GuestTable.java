@@ -40,7 +40,9 @@ public final class GuestTable {
     Map<String, List<String>> byHome = new TreeMap<>();
     for (Guest guest : guests) {
       if (guest.isAway()) {
-        byHome.computeIfAbsent(guest.home().orElseThrow(), _ -> new ArrayList<>()).add(guest.name());
+        byHome
+            .computeIfAbsent(guest.home().orElseThrow(), _ -> new ArrayList<>())
+            .add(guest.name());
       }
     }
     StringBuilder text = new StringBuilder();

@@ -30,7 +30,8 @@ class GuestTableTest {
 
   @Test
   void theGuestsThatAreAwayFollowTheTable() {
-    List<Guest> guests = List.of(withHome("a", "kvm2"), withHome("b", "kvm1"), withHome("c", "kvm2"));
+    List<Guest> guests =
+        List.of(withHome("a", "kvm2"), withHome("b", "kvm1"), withHome("c", "kvm2"));
     assertThat(GuestTable.of(guests, Instant.EPOCH).orElseThrow())
         .endsWith(" on\naway from kvm2: a, c\nto send guests home: leasehold home\n");
   }

@@ -62,7 +62,9 @@ public record RestartPolicy(
   /** Like {@link #following(Records, String)}, for a copy that has been read. */
   public RestartPolicy following(ClusterSettings settings) {
     Scope set = Scope.of(settings.restartGuests().orElse("none"));
-    return !isOn() || set == Scope.NONE ? this : new RestartPolicy(set, first, groupWait, reserve, overcommit, optsOut);
+    return !isOn() || set == Scope.NONE
+        ? this
+        : new RestartPolicy(set, first, groupWait, reserve, overcommit, optsOut);
   }
 
   /** Whether failover is enabled on this host. */

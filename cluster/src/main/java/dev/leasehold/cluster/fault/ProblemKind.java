@@ -157,7 +157,9 @@ public enum ProblemKind {
   /** A guest on this host has the UUID of another guest, and so has no HA. */
   DUPLICATE_UUID(Severity.WARNING),
 
-  /** A definition on this host has the name and the disks of another host's guest, but never ran. */
+  /**
+   * A definition on this host has the name and the disks of another host's guest, but never ran.
+   */
   NAMESAKE(Severity.WARNING),
 
   /** Two guests with one name and different UUIDs have both run on the same disks. */

@@ -123,7 +123,13 @@ class ConfigFilesTest {
                 Optional.of("mail \"$LEASEHOLD_TEXT\""),
                 Optional.of("[::1]:9600"),
                 List.of("kvm1", "kvm1.example"),
-                new RestartPolicy(RestartPolicy.Scope.AUTOSTART, List.of("dns", "db*"), Duration.ofSeconds(90), 0, 150, false),
+                new RestartPolicy(
+                    RestartPolicy.Scope.AUTOSTART,
+                    List.of("dns", "db*"),
+                    Duration.ofSeconds(90),
+                    0,
+                    150,
+                    false),
                 List.of("/images", "/a,b"),
                 OutageSettings.DEFAULT,
                 new MaintenanceSettings(

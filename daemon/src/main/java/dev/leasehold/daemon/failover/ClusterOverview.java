@@ -85,7 +85,9 @@ final class ClusterOverview {
         scheduler.lastSnapshot().filter(it -> it.readAt() != reportedAt && !it.keys().isEmpty());
     // Storage that refuses this host's renewal may refuse those of the others, too.
     if (fresh.isEmpty()
-        || lockspace().filter(it -> it.survivesOutage() || it.lastResult().isPresent()).isPresent()) {
+        || lockspace()
+            .filter(it -> it.survivesOutage() || it.lastResult().isPresent())
+            .isPresent()) {
       return;
     }
     reportedAt = fresh.get().readAt();
@@ -182,7 +184,12 @@ final class ClusterOverview {
         scheduler.lastSnapshot().filter(it -> !isOutage && scheduler.isCurrent(it));
     List<GuestScheduler.Status> all =
         scheduler.status().stream()
-            .map(it -> isOutage ? new GuestScheduler.Status(it.record(), inOutage(it.decision()), it.hasHa()) : it)
+            .map(
+                it ->
+                    isOutage
+                        ? new GuestScheduler.Status(
+                            it.record(), inOutage(it.decision()), it.hasHa())
+                        : it)
             .sorted(Comparator.comparing(it -> it.record().guest().name()))
             .toList();
     List<Guest> guests = all.stream().flatMap(it -> row(it, cluster).stream()).toList();
@@ -315,7 +322,8 @@ final class ClusterOverview {
                     record.isProtected(),
                     ha,
                     decision.failoverAt(),
-                    reason.isEmpty() ? obstacle.orElse("") : reason, cluster.flatMap(it -> new Homes(it.facts()).of(record))));
+                    reason.isEmpty() ? obstacle.orElse("") : reason,
+                    cluster.flatMap(it -> new Homes(it.facts()).of(record))));
   }
 
   /**

@@ -465,7 +465,8 @@ class EventLogTest {
     for (EventName name : EventName.values()) {
       String level = name.level().getName().toLowerCase(Locale.ROOT);
       assertThat(page)
-          .containsPattern("\n\\| `" + name.text() + "` \\| " + level + "[ ,].*\\| [^|\n]+\\. \\|\n");
+          .containsPattern(
+              "\n\\| `" + name.text() + "` \\| " + level + "[ ,].*\\| [^|\n]+\\. \\|\n");
     }
     List<String> names = new ArrayList<>(List.of(DaemonEvent.RESOLVED));
     List.of(EventName.values()).forEach(name -> names.add(name.text()));

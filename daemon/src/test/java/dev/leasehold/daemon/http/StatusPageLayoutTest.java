@@ -295,27 +295,29 @@ class StatusPageLayoutTest {
             .put("words", NOTE);
     ObjectNode problem = Json.object().put("level", "critical").put("words", NOTE);
     List<ObjectNode> sealed = HOSTS.stream().map(StatusPageLayoutTest::sealedHost).toList();
-    ObjectNode report = Json.object()
-        .put("time", "2026-11-22T12:04:05Z")
-        .putPOJO("problems", List.of())
-        .putPOJO("problem_lines", List.of(problem))
-        .putPOJO("cluster", Json.object().putPOJO("hosts", sealed))
-        .put("host", "kvm1")
-        .put("version", "1.2.3")
-        .put("clock", "12:04:05")
-        .putPOJO(
-            "verdict",
-            new Headline(Headline.Level.CRITICAL, "guest web-shop-7 is DOWN: " + NOTE, false, false)
-                .json(List.of()))
-        .putPOJO("lockspaces", List.of(lockspace))
-        .putPOJO("offline_hosts", List.of())
-        .putPOJO("drained_hosts", List.of())
-        .putPOJO("not_current", List.of(STALE))
-        .putPOJO("guests", guests)
-        .putPOJO("leases", List.of())
-        .putPOJO("leases_of_others", leases)
-        .putPOJO("stopped", List.of())
-        .putPOJO("events", List.of(event));
+    ObjectNode report =
+        Json.object()
+            .put("time", "2026-11-22T12:04:05Z")
+            .putPOJO("problems", List.of())
+            .putPOJO("problem_lines", List.of(problem))
+            .putPOJO("cluster", Json.object().putPOJO("hosts", sealed))
+            .put("host", "kvm1")
+            .put("version", "1.2.3")
+            .put("clock", "12:04:05")
+            .putPOJO(
+                "verdict",
+                new Headline(
+                        Headline.Level.CRITICAL, "guest web-shop-7 is DOWN: " + NOTE, false, false)
+                    .json(List.of()))
+            .putPOJO("lockspaces", List.of(lockspace))
+            .putPOJO("offline_hosts", List.of())
+            .putPOJO("drained_hosts", List.of())
+            .putPOJO("not_current", List.of(STALE))
+            .putPOJO("guests", guests)
+            .putPOJO("leases", List.of())
+            .putPOJO("leases_of_others", leases)
+            .putPOJO("stopped", List.of())
+            .putPOJO("events", List.of(event));
     // The tests can change only a tree that consists of plain nodes.
     return Json.parse(Json.line(report), ObjectNode.class);
   }

@@ -147,7 +147,13 @@ final class TestHost implements AutoCloseable {
             "hostLoads",
             List.of(
                 new HostLoad(
-                    "kvm2", false, false, true, Optional.of(9L), Optional.of(1L), Optional.empty())),
+                    "kvm2",
+                    false,
+                    false,
+                    true,
+                    Optional.of(9L),
+                    Optional.of(1L),
+                    Optional.empty())),
             "guestsReadAt",
             Optional.of(context.clock().bootNanos() - Duration.ofSeconds(1000).toNanos())));
   }

@@ -82,7 +82,9 @@ public enum GuestReason {
   FIRMWARE_UNSAVED(
       "host %s has its newest UEFI variables or TPM state, and has not recorded them yet; see"
           + " \"leasehold status\" there"),
-  NO_ROOM("it needs %s MiB, and this host has %s to spare; make room on a host, or raise memory_overcommit"),
+  NO_ROOM(
+      "it needs %s MiB, and this host has %s to spare; make room on a host, or raise"
+          + " memory_overcommit"),
   OVERDUE("it has not started yet; see whether libvirt answers: virsh list");
 
   private final String sentence;

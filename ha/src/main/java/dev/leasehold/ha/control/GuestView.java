@@ -167,7 +167,8 @@ public record GuestView(
       boolean mayAskForFencing) {
 
     /** The turn of a guest that waits for no start. */
-    static final Turn NONE = new Turn(0, false, false, Optional.empty(), Optional.empty(), false, false, false);
+    static final Turn NONE =
+        new Turn(0, false, false, Optional.empty(), Optional.empty(), false, false, false);
   }
 
   /**

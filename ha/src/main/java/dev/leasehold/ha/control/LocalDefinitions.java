@@ -19,8 +19,7 @@ public interface LocalDefinitions {
 
   /**
    * Returns a number that grows when a definition, an autostart setting or a request to park
-   * snapshots
-   * may have changed.
+   * snapshots may have changed.
    */
   long version();
 

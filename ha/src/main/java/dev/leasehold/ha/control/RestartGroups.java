@@ -40,8 +40,7 @@ final class RestartGroups {
    *
    * @param run empty if the guest does not run
    * @param until when later groups stop waiting for it, by the boot-time clock; empty until it
-   * starts, or holds up
-   *     another guest
+   *     starts, or holds up another guest
    */
   private record Unready(String name, int rank, Optional<RunId> run, Optional<Long> until) {}
 

@@ -417,7 +417,9 @@ final class RestartRules {
               "a guest with its UUID has a process here; if that is a suspended old copy, end it"
                   + " with \"kill -9\", because \"virsh destroy\" lets it write to the disks"));
     }
-    if (record.run().end() == End.HOST_SHUTDOWN && isSameHost() && found.leases().coversAll(record)) {
+    if (record.run().end() == End.HOST_SHUTDOWN
+        && isSameHost()
+        && found.leases().coversAll(record)) {
       return Optional.empty(); // This is no failover, but only what libvirt-guests would do.
     }
     if (!view.isFromThisMachine(record) && found.policies().ofThisHost().drained()) {
@@ -509,7 +511,8 @@ final class RestartRules {
    * there is such a wait. Another host may start the guest afterwards, so no alarm is due yet.
    */
   private Decision unlessOthersWait(Decision refused) {
-    return !downtime.isDown() && List.of(NO_ROOM, HOST_DRAINED, HOST_UNFIT).contains(refused.reason())
+    return !downtime.isDown()
+            && List.of(NO_ROOM, HOST_DRAINED, HOST_UNFIT).contains(refused.reason())
         ? forEarlierGroup().orElse(refused)
         : refused;
   }

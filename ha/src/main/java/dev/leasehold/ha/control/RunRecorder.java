@@ -330,7 +330,9 @@ final class RunRecorder {
       Function<Packing, GuestRecord> recordOf =
           packed ->
               recordOf(
-                  traits.packed(isWanted, packed.fault(), packed.unfit(), packed.digest()), packed, home);
+                  traits.packed(isWanted, packed.fault(), packed.unfit(), packed.digest()),
+                  packed,
+                  home);
       Optional<Packing> result = storeIfChanged(recordOf);
       if (result.isEmpty()) {
         return stored;
@@ -419,7 +421,8 @@ final class RunRecorder {
           before.map(GuestRecord::restarts).orElse(List.of()),
           false,
           Optional.empty(),
-          firmwareVersion(packed), home);
+          firmwareVersion(packed),
+          home);
     }
 
     /**

@@ -20,8 +20,8 @@ final class SnapshotReturn {
   private static final Duration RETRY_DELAY = Duration.ofSeconds(5);
 
   /**
-   * After so many attempts, the snapshots that libvirt refuses are given up, because no new snapshot
-   * is recorded while the list is parked.
+   * After so many attempts, the snapshots that libvirt refuses are given up, because no new
+   * snapshot is recorded while the list is parked.
    */
   private static final int MAX_REFUSALS = 10;
 

@@ -248,7 +248,11 @@ final class StopRecorder {
       next =
           new RecordWithArchive(
               next.record()
-                  .fetchedBy(ports.settings().machine(), ports.settings().name(), defined.get(), cluster.homeAfter(known, false)),
+                  .fetchedBy(
+                      ports.settings().machine(),
+                      ports.settings().name(),
+                      defined.get(),
+                      cluster.homeAfter(known, false)),
               next.archive());
     }
     next = withDefinition(next, defined);

@@ -35,7 +35,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
 
@@ -259,7 +258,9 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
     return domain.nvram().filter(path -> VARIABLES.equals(path.getParent()));
   }
 
-  /** Whether a migration would keep all snapshots of the guest, if its record carried their list. */
+  /**
+   * Whether a migration would keep all snapshots of the guest, if its record carried their list.
+   */
   public boolean canParkSnapshots() {
     RecordedSnapshots all = RecordedSnapshots.of(SnapshotList.directoryOf(name), it -> it);
     return all.leftOut().isEmpty() && !all.kept().reachesIntoVariables();

@@ -151,7 +151,8 @@ public record GuestStarter(
     Optional<DomainXml> edited = newerDefinition(record, isSameHost, lostAt);
     StartPlan plan = StartPlan.of(kept, isSameHost, Path.of(config.diskLeaseDir()), edited);
     HostInventory inventory = new HostInventory();
-    Optional<FailoverObstacle> obstacle = new StartCheck(record, plan).obstacle(inventory, isSameHost);
+    Optional<FailoverObstacle> obstacle =
+        new StartCheck(record, plan).obstacle(inventory, isSameHost);
     if (obstacle.isPresent()) {
       throw new IOException(obstacle.get().message());
     }
@@ -260,7 +261,8 @@ public record GuestStarter(
       GuestRecord record, boolean isSameHost, Optional<Instant> lostAt) {
     String name = record.guest().name();
     Optional<Instant> changed = GuestFiles.changed(GuestFiles.defined(name));
-    boolean isNewer = isSameHost || lostAt.flatMap(lost -> changed.filter(lost::isBefore)).isPresent();
+    boolean isNewer =
+        isSameHost || lostAt.flatMap(lost -> changed.filter(lost::isBefore)).isPresent();
     return LibvirtFiles.read(GuestFiles.DEFINITIONS, name)
         .filter(_ -> isNewer)
         .flatMap(xml -> DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8)));

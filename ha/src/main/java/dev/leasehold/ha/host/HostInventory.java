@@ -108,7 +108,10 @@ public final class HostInventory {
   }
 
   private HostInventory(
-      Path root, DirectoryScan<Guests> definitions, DirectoryScan<Guests> statusFiles, List<GuestRecord> records) {
+      Path root,
+      DirectoryScan<Guests> definitions,
+      DirectoryScan<Guests> statusFiles,
+      List<GuestRecord> records) {
     this.root = root;
     this.definitions = definitions;
     this.statusFiles = statusFiles;

@@ -27,8 +27,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Puts aside what this host has of a guest that lives on another host, and undefines that guest.
- * A harmless {@link Namesake} is put aside in the same way.
+ * Puts aside what this host has of a guest that lives on another host, and undefines that guest. A
+ * harmless {@link Namesake} is put aside in the same way.
  *
  * <p>The definition and the metadata of snapshots and checkpoints are copied to {@code
  * guests/replaced} in the state directory. They are small and may be the only copy, so they stay
@@ -128,7 +128,8 @@ public record OldDefinitions(Libvirt libvirt, Path state) {
    * and returns the path of the latter.
    */
   Path keepSnapshots(String name, SnapshotList next) throws IOException {
-    SnapshotList own = SnapshotList.read(SnapshotList.directoryOf(name), GuestArchive.MAX_XML_BYTES);
+    SnapshotList own =
+        SnapshotList.read(SnapshotList.directoryOf(name), GuestArchive.MAX_XML_BYTES);
     if (!own.snapshots().stream().allMatch(next::has)) {
       Path _ = keep(name + ".snapshots", textOf(own));
     }

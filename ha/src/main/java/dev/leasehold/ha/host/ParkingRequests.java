@@ -45,7 +45,8 @@ public record ParkingRequests(Path directory) {
     try {
       String request = Files.readString(directory.resolve(guest.toString()));
       int pid = Integer.parseInt(request.split(" ", 2)[0]);
-      return Optional.of(request).filter(it -> it.startsWith(prefixOf(pid)) && !ProcFile.ending(pid));
+      return Optional.of(request)
+          .filter(it -> it.startsWith(prefixOf(pid)) && !ProcFile.ending(pid));
     } catch (IOException | NumberFormatException e) {
       return Optional.empty(); // Without a request, libvirt keeps its list or gets it back.
     }

@@ -92,8 +92,8 @@ public final class StartCheck {
   /**
    * Returns the veto because of which a failover does not even ask libvirt to start the guest here.
    *
-   * @param isSameHost whether the guest ran on this host, which is assumed to still have what the guest
-   *     needs
+   * @param isSameHost whether the guest ran on this host, which is assumed to still have what the
+   *     guest needs
    */
   public Optional<FailoverObstacle> obstacle(HostInventory host, boolean isSameHost) {
     String name = record.guest().name();
@@ -129,7 +129,8 @@ public final class StartCheck {
   /** Whether libvirt is asked to start the guest even if the host does not meet this need. */
   private boolean isLeftToLibvirt(Need need) {
     return switch (need.kind()) {
-      case NETWORK, INTERFACE, FILTER, SECRET, PROGRAM, PORT, PROCESSOR, NUMA_NODE, DIRECTORY -> true;
+      case NETWORK, INTERFACE, FILTER, SECRET, PROGRAM, PORT, PROCESSOR, NUMA_NODE, DIRECTORY ->
+          true;
       // The guest's UEFI variables suit only the firmware that has written them.
       case FILE -> !need.name().equals(loader);
       // A pool that appears during the start may lead to disks whose identity was not checked.

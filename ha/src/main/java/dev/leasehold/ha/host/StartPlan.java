@@ -65,7 +65,10 @@ public record StartPlan(
    *     record
    */
   public static StartPlan of(
-      GuestStore.RecordWithArchive kept, boolean isSameHost, Path leases, Optional<DomainXml> edited)
+      GuestStore.RecordWithArchive kept,
+      boolean isSameHost,
+      Path leases,
+      Optional<DomainXml> edited)
       throws IOException {
     GuestRecord record = kept.record();
     DiskIdentities here = new DiskIdentities(leases);

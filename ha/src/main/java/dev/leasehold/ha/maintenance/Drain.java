@@ -370,7 +370,8 @@ public final class Drain {
   private List<Step> plan(List<HostedGuest> guests, Request request, Optional<String> failure)
       throws IOException {
     for (int pauses = 0; ; pauses++) {
-      DrainPlan plan = new DrainPlan(withConnections(request), facts(), unrecorded, port::obstacleOn);
+      DrainPlan plan =
+          new DrainPlan(withConnections(request), facts(), unrecorded, port::obstacleOn);
       List<Step> steps = new ArrayList<>();
       for (HostedGuest guest : guests) {
         steps.add(

@@ -214,11 +214,15 @@ final class DrainPlan {
     Predicate<Offer> mayBeTried =
         host -> noMigration.isEmpty() || host.verdicts().doubt(record).isEmpty();
     long needed = needed(record.guest().memory(), noMigration);
-    Choice best = round.choose(record, needed, mayBeTried.and(host -> !host.verdicts().ejects(record)));
+    Choice best =
+        round.choose(record, needed, mayBeTried.and(host -> !host.verdicts().ejects(record)));
     Choice choice = best.target().isPresent() ? best : round.choose(record, needed, _ -> true);
     if (choice.target().isEmpty() || (best.target().isEmpty() && best.isPending())) {
       // A host that has yet to check the guest may have the CD that the others lack.
-      return new Stay(noMigration, best.obstacle().orElseThrow().message(), best.isPending() || isTargetJoining());
+      return new Stay(
+          noMigration,
+          best.obstacle().orElseThrow().message(),
+          best.isPending() || isTargetJoining());
     }
     String host = choice.target().get().host();
     Optional<String> deadLink = choice.target().get().verdicts().deadLink(record);
@@ -233,10 +237,12 @@ final class DrainPlan {
     }
     boolean ejects = best.target().isEmpty();
     Optional<String> cause =
-        noMigration.or(() -> mobility.obstacleOfSnapshots(choice.target())).or(
-            () ->
-                Optional.of("host " + host + " lacks a CD that is in its drive")
-                    .filter(_ -> ejects && mobility.has(Limit.REQUIRED_MEDIUM)));
+        noMigration
+            .or(() -> mobility.obstacleOfSnapshots(choice.target()))
+            .or(
+                () ->
+                    Optional.of("host " + host + " lacks a CD that is in its drive")
+                        .filter(_ -> ejects && mobility.has(Limit.REQUIRED_MEDIUM)));
     if (needed != needed(record.guest().memory(), cause)) {
       return withRecord(record, mobility, cause);
     }
@@ -293,14 +299,16 @@ final class DrainPlan {
             .toList();
     Optional<Offer> best =
         takers.stream()
-            .filter(host -> needed(guest.memory(), noMigration) <= Math.max(0, host.room().memory()))
+            .filter(
+                host -> needed(guest.memory(), noMigration) <= Math.max(0, host.room().memory()))
             .max(Comparator.comparingLong(host -> host.room().memory()));
     if (best.isEmpty()) {
       return new Stay(
           noMigration,
           takers.isEmpty()
               ? Placement.NO_HOST.message()
-              : "it needs %d MiB, and no other host has that much free; make room, or raise memory_overcommit".formatted(guest.memory()),
+              : "it needs %d MiB, and no other host has that much free; make room, or raise memory_overcommit"
+                  .formatted(guest.memory()),
           false);
     }
     Step step = unchecked(guest, mobility, noMigration, best.get().host());
@@ -328,7 +336,11 @@ final class DrainPlan {
       HostedGuest guest, Mobility mobility, Optional<String> cause, String host) {
     if (cause.isEmpty()) {
       return new Migrate(
-          host, mobility.localMedium().filter(_ -> mobility.has(Limit.REQUIRED_MEDIUM)).map("if that host has its CD "::concat),
+          host,
+          mobility
+              .localMedium()
+              .filter(_ -> mobility.has(Limit.REQUIRED_MEDIUM))
+              .map("if that host has its CD "::concat),
           overfills(host, guest.memory()));
     }
     return cold(

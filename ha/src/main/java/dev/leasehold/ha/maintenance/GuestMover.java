@@ -200,9 +200,9 @@ public final class GuestMover {
   }
 
   /**
-   * Has the daemon of another host activate the guest's logical volumes and put its namesake
-   * aside, and returns why it has failed. If that daemon does not answer, the migration is tried
-   * all the same, and libvirt refuses it if a volume is missing or the name is taken.
+   * Has the daemon of another host activate the guest's logical volumes and put its namesake aside,
+   * and returns why it has failed. If that daemon does not answer, the migration is tried all the
+   * same, and libvirt refuses it if a volume is missing or the name is taken.
    */
   private Optional<String> announce(String host, Libvirt there, BooleanSupplier isCancelled)
       throws IOException {
@@ -233,8 +233,8 @@ public final class GuestMover {
   }
 
   /**
-   * Has the daemon {@linkplain GuestArchive#PARKED park} the list of the guest's snapshots, and then
-   * removes that list from libvirt. Returns why the guest must not migrate.
+   * Has the daemon {@linkplain GuestArchive#PARKED park} the list of the guest's snapshots, and
+   * then removes that list from libvirt. Returns why the guest must not migrate.
    */
   private Optional<String> parkSnapshots(String host, BooleanSupplier isCancelled)
       throws IOException {
@@ -258,8 +258,10 @@ public final class GuestMover {
     }
     SnapshotList recorded = parked.get().archive().snapshots();
     List<String> listed = here.snapshotNames(uuid);
-    SnapshotList local = SnapshotList.read(SnapshotList.directoryOf(name), GuestArchive.MAX_XML_BYTES);
-    if (!recorded.names().containsAll(listed) || !local.snapshots().stream().allMatch(recorded::has)) {
+    SnapshotList local =
+        SnapshotList.read(SnapshotList.directoryOf(name), GuestArchive.MAX_XML_BYTES);
+    if (!recorded.names().containsAll(listed)
+        || !local.snapshots().stream().allMatch(recorded::has)) {
       return Optional.of("its snapshots have just changed; try again");
     }
     // Children go first, because libvirt cannot give them another parent on a read-only disk.
@@ -289,7 +291,8 @@ public final class GuestMover {
   private Optional<String> awaitSnapshots(Libvirt libvirt, RecordWithArchive kept) {
     String fault;
     try {
-      if (await("the snapshots of " + name, deadline(RECORDED), () -> parkedFor(_ -> true).isEmpty())
+      if (await(
+              "the snapshots of " + name, deadline(RECORDED), () -> parkedFor(_ -> true).isEmpty())
           && libvirt.snapshotNames(uuid).isEmpty()) {
         return new Destination(libvirt).listSnapshots(kept);
       }

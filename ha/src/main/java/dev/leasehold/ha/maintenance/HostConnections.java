@@ -61,10 +61,10 @@ public final class HostConnections {
   /** The words by which libvirt, QEMU and ssh say that a connection has failed. */
   private static final Pattern CONNECTION_FAULT =
       Pattern.compile(
-          "(?i)(no|lost) connection|(unable|failed) to connect|connection (refused|reset|timed out|closed)"
-              + "|(unable to|could not) resolve|address resolution|resolved to localhost|no route to"
-              + "|is unreachable|broken pipe|(write to|read from) socket|channel error|unused port"
-              + "|\\bTLS\\b|certificate");
+          "(?i)(no|lost) connection|(unable|failed) to connect|connection (refused|reset|timed"
+              + " out|closed)|(unable to|could not) resolve|address resolution|resolved to"
+              + " localhost|no route to|is unreachable|broken pipe|(write to|read from)"
+              + " socket|channel error|unused port|\\bTLS\\b|certificate");
 
   /**
    * What is wrong between this host and another one.
@@ -112,7 +112,8 @@ public final class HostConnections {
 
   private Attempt attemptOne(String host, boolean bothWays) {
     // Another user's login would not show what root can do on that host.
-    boolean asksThere = bothWays && sshUri(host).filter(it -> userOf(it).equals("root")).isPresent();
+    boolean asksThere =
+        bothWays && sshUri(host).filter(it -> userOf(it).equals("root")).isPresent();
     return new Attempt(host, fault(here, host), asksThere ? fault(host, here) : Optional.empty());
   }
 
@@ -133,7 +134,10 @@ public final class HostConnections {
     String error =
         answer.code() == TIMED_OUT || answer.lines().isEmpty()
             ? "no answer within " + LIMIT_SECONDS + " s"
-            : answer.lines().getLast().replaceAll("^error: (Cannot recv data: )?|: Connection reset by peer$", "");
+            : answer
+                .lines()
+                .getLast()
+                .replaceAll("^error: (Cannot recv data: )?|: Connection reset by peer$", "");
     return Optional.of(
         Topic.LIBVIRT.warning(
             "libvirt on host %s cannot be reached from %s, so no guest can migrate that way: %s"
@@ -154,11 +158,13 @@ public final class HostConnections {
       String login = (port == null ? "" : "-p " + port + " ") + userOf(ssh.get()) + "@" + host;
       if (error.contains("IDENTIFICATION HAS CHANGED")) {
         return "only if you know why the host key of %s has changed, run on %s: ssh-keygen -R %s; ssh %s true"
-            .formatted(to, from, ShellWord.of(port == null ? host : "[" + host + "]:" + port), login);
+            .formatted(
+                to, from, ShellWord.of(port == null ? host : "[" + host + "]:" + port), login);
       }
       if (error.contains("Host key verification failed") || error.contains("Permission denied (")) {
-        return ("run as root on %s: ls ~/.ssh/id_*.pub || ssh-keygen -t ed25519 -N '' -f ~/.ssh/id_ed25519; ssh-copy-id %s"
-                + " # if %s takes no password, append that .pub file to ~/.ssh/authorized_keys there")
+        return ("run as root on %s: ls ~/.ssh/id_*.pub || ssh-keygen -t ed25519 -N '' -f"
+                    + " ~/.ssh/id_ed25519; ssh-copy-id %s # if %s takes no password, append that"
+                    + " .pub file to ~/.ssh/authorized_keys there")
             .formatted(from, login, to);
       }
     }
@@ -194,7 +200,9 @@ public final class HostConnections {
     }
     return Optional.of(
         Topic.LIBVIRT.warning(
-            lead + "%s calls itself %s, which %s resolves to no address, or to a loopback address".formatted(to, name, from),
+            lead
+                + "%s calls itself %s, which %s resolves to no address, or to a loopback address"
+                    .formatted(to, name, from),
             name.startsWith("localhost")
                 ? "run on %s: hostnamectl set-hostname %s".formatted(to, ShellWord.of(to))
                 : addAddress(from, to, name)));
@@ -239,9 +247,11 @@ public final class HostConnections {
 
   /** Runs a program on this host or on another one, in a session that has no terminal. */
   private Outcome run(String host, String... program) {
-    List<String> limited = new ArrayList<>(List.of("env", "LC_ALL=C", "timeout", "" + LIMIT_SECONDS));
+    List<String> limited =
+        new ArrayList<>(List.of("env", "LC_ALL=C", "timeout", "" + LIMIT_SECONDS));
     limited.addAll(List.of(program));
-    Optional<List<String>> command = host.equals(here) ? Optional.of(limited) : bySsh(host, limited);
+    Optional<List<String>> command =
+        host.equals(here) ? Optional.of(limited) : bySsh(host, limited);
     if (command.isEmpty()) {
       return new Outcome(SSH_FAILED, List.of());
     }

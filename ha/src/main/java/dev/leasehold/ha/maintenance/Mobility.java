@@ -39,7 +39,9 @@ public record Mobility(
     OTHER_JOB,
     /** libvirt does not migrate the guest, and a shutdown discards what it has written. */
     TRANSIENT_DISK,
-    /** libvirt has the metadata of snapshots, which in a migration only the guest's record carries. */
+    /**
+     * libvirt has the metadata of snapshots, which in a migration only the guest's record carries.
+     */
     SNAPSHOTS,
     /** A migration would lose some of the snapshots; see {@link GuestFiles#canParkSnapshots}. */
     UNPORTABLE_SNAPSHOTS,
@@ -135,7 +137,8 @@ public record Mobility(
     return clause(
             Limit.SNAPSHOTS,
             "libvirt does not migrate a guest that has snapshots, and "
-                + host.map(it -> "Leasehold on host " + it.host() + " is too old to take their list")
+                + host.map(
+                        it -> "Leasehold on host " + it.host() + " is too old to take their list")
                     .orElse("their list moves only with a record of the guest, to a host with HA"))
         .filter(_ -> host.filter(Offer::restoresSnapshots).isEmpty());
   }

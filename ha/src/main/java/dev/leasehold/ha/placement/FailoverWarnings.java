@@ -34,8 +34,8 @@ public final class FailoverWarnings {
   private final Map<Member, Long> offerlessSince = new HashMap<>();
 
   /**
-   * Returns a problem for each host with HA guests that would or might stay down if it died. The problem is
-   * a notice if its only cause is that an administrator has paused failover.
+   * Returns a problem for each host with HA guests that would or might stay down if it died. The
+   * problem is a notice if its only cause is that an administrator has paused failover.
    */
   public List<Problem> lostCover(FailoverFacts facts, long nanos) {
     FailoverForecast forecast = new FailoverForecast(facts);
@@ -70,8 +70,8 @@ public final class FailoverWarnings {
   }
 
   /**
-   * Names the HA guests that would or might stay down, by the name of their host. A host that has always
-   * been alone has none, because nobody expects a failover from it.
+   * Names the HA guests that would or might stay down, by the name of their host. A host that has
+   * always been alone has none, because nobody expects a failover from it.
    *
    * @param overdue the fingerprints of the guests that have been unchecked for too long
    */

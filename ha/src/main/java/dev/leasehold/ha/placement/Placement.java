@@ -24,11 +24,10 @@ import java.util.stream.Collectors;
  * failover and a drain all use this choice.
  *
  * <p>The guests are placed one by one, in the order of a failover. A host can take a guest if it is
- * neither paused nor drained, has a libvirt that works, has checked the guest and found no
- * veto, and still has room for it. Among those hosts, the guest goes to the one with the fewest
- * guests of its group, and then to the one with the most free memory. A host on which the guest's
- * network has no carrier comes after those, and a host with a doubt is the last choice. Does no
- * I/O. Immutable.
+ * neither paused nor drained, has a libvirt that works, has checked the guest and found no veto,
+ * and still has room for it. Among those hosts, the guest goes to the one with the fewest guests of
+ * its group, and then to the one with the most free memory. A host on which the guest's network has
+ * no carrier comes after those, and a host with a doubt is the last choice. Does no I/O. Immutable.
  */
 public final class Placement {
   /** The most groups of hosts for which an obstacle names what they lack. */
@@ -206,7 +205,8 @@ public final class Placement {
       FailoverObstacle obstacle =
           others.isEmpty()
               ? NO_HOST
-              : summary(others, host -> host.obstacle(guest, memory, pages).or(() -> host.doubt(guest)));
+              : summary(
+                  others, host -> host.obstacle(guest, memory, pages).or(() -> host.doubt(guest)));
       boolean isPending = others.stream().anyMatch(host -> host.isPending(guest));
       return new Choice(guest, target, Optional.of(obstacle), isPending, isBesideMate);
     }

@@ -33,7 +33,8 @@ public enum Veto {
    * @param hasAllLeases whether no other guest has had one of its leases since
    * @param isHostOff whether the guest is known to have ended, even without a watchdog
    */
-  public record Loss(boolean isPaused, boolean isSameHost, boolean hasAllLeases, boolean isHostOff) {}
+  public record Loss(
+      boolean isPaused, boolean isSameHost, boolean hasAllLeases, boolean isHostOff) {}
 
   /** Returns the first rule that forbids the failover of a guest. */
   public static Optional<Veto> of(GuestRecord record, Loss loss, Instant now) {

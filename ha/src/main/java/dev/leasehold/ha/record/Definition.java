@@ -17,7 +17,8 @@ import java.util.Optional;
  * @param autostart whether the guest has autostart enabled, on whichever host that was done
  * @param hasAutostartThere whether libvirt had autostart enabled on the host of the recorded run
  * @param presence whether that host has a definition of the guest
- * @param definedOn the machine on which the guest last ran with a definition; empty if there is none
+ * @param definedOn the machine on which the guest last ran with a definition; empty if there is
+ *     none
  * @param deleted since when the guest has been stopped without a definition on that machine
  * @param hardware the newest hardware that the guest was given
  * @param written when the first definition with that hardware was written. A definition with other

@@ -56,7 +56,8 @@ public record DiskIdentity(String path, String type, String id, long inode, bool
     boolean isSameInode = inode == here.inode || inode == 0 || here.inode == 0;
     if (isLocal() || here.isLocal()) {
       // A file server sees its export as local. Cloned hosts have equal UUIDs and inode numbers.
-      boolean isOneMachine = (withLeases && here.withLeases) || (isSameHost && type.equals(here.type));
+      boolean isOneMachine =
+          (withLeases && here.withLeases) || (isSameHost && type.equals(here.type));
       return isOneMachine && isSameInode && !hasOtherId(here);
     }
     if (Sharing.of(type) == Sharing.UNKNOWN && type.equals(here.type)) {

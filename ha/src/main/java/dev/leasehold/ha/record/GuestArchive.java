@@ -38,9 +38,9 @@ public final class GuestArchive {
   public static final String SNAPSHOTS = "snapshots";
 
   /**
-   * The name of the zip entry which says that {@link #SNAPSHOTS} is <i>parked</i>: it is the guest's
-   * true list, whatever libvirt has. libvirt migrates no guest whose snapshots it knows, so a
-   * command removes them there once it finds its own request in this entry. Every host passes a
+   * The name of the zip entry which says that {@link #SNAPSHOTS} is <i>parked</i>: it is the
+   * guest's true list, whatever libvirt has. libvirt migrates no guest whose snapshots it knows, so
+   * a command removes them there once it finds its own request in this entry. Every host passes a
    * parked list on unchanged, until the guest's host has given it back to libvirt.
    */
   public static final String PARKED = "parked";

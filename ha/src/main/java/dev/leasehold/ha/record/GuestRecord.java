@@ -293,7 +293,14 @@ public record GuestRecord(
   /** Returns the first record of a guest that has no firmware state. */
   public static GuestRecord of(Traits guest, Run run, List<RecordedLease> leases) {
     return new GuestRecord(
-        guest, run, leases, List.of(), false, Optional.empty(), Optional.empty(), Home.PRESENT_HOST);
+        guest,
+        run,
+        leases,
+        List.of(),
+        false,
+        Optional.empty(),
+        Optional.empty(),
+        Home.PRESENT_HOST);
   }
 
   /** The UUID of the guest. */
@@ -414,12 +421,14 @@ public record GuestRecord(
         restarts,
         false,
         Optional.empty(),
-        Optional.of(firmwareVersion()), next);
+        Optional.of(firmwareVersion()),
+        next);
   }
 
   /** Returns this record with another version of the firmware state. */
   public GuestRecord with(FirmwareVersion version) {
-    return new GuestRecord(guest, run, leases, restarts, tried, starter, Optional.of(version), home);
+    return new GuestRecord(
+        guest, run, leases, restarts, tried, starter, Optional.of(version), home);
   }
 
   /**
@@ -498,7 +507,8 @@ public record GuestRecord(
         List.of(),
         false,
         Optional.empty(),
-        Optional.of(firmwareVersion()), home);
+        Optional.of(firmwareVersion()),
+        home);
   }
 
   /** Whether the guest is stopped, and its last host has no definition of it. */

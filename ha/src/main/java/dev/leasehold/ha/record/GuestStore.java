@@ -560,7 +560,8 @@ public final class GuestStore implements GuestRecords {
         head.all("restarts", StoredTime::parse),
         head.get("tried", Boolean::parseBoolean),
         head.find("starter", GuestStore::member),
-        firmwareIn(head), Home.of(head));
+        firmwareIn(head),
+        Home.of(head));
   }
 
   private static Optional<FirmwareVersion> firmwareIn(Fields head) throws DamagedRecordException {

@@ -10,9 +10,8 @@ import java.util.UUID;
 /**
  * What a guest's record says of its home: the host where a person last put the guest, or to which a
  * person has assigned it. Whoever records a move notes the home in the record, and {@code leasehold
- * home
- * --set} writes an {@link Assignment} into the guest's policy. An assignment counts until a move by
- * a person overrides its id, so the later of the two wins, and no clocks are compared.
+ * home --set} writes an {@link Assignment} into the guest's policy. An assignment counts until a
+ * move by a person overrides its id, so the later of the two wins, and no clocks are compared.
  *
  * <p>A home is a host's name, so it outlives a reinstallation of that host. No decision about a
  * lease or a restart depends on it.

@@ -16,8 +16,7 @@ import java.util.stream.Stream;
 /**
  * A definition on this host that has the name of a recorded guest, but another UUID. A playbook
  * makes such a definition when it does not find a guest that has moved away. libvirt then refuses
- * the
- * recorded guest on this host. {@link #kind} is the one rule for what happens to a namesake.
+ * the recorded guest on this host. {@link #kind} is the one rule for what happens to a namesake.
  *
  * @param guest the record of the guest whose name the definition has
  * @param uuid the UUID in the definition
@@ -62,7 +61,8 @@ public record Namesake(
     if (!guest.isListed() || !guest.guest().bound().isEmpty()) {
       return Kind.OTHER_GUEST;
     }
-    if (own.filter(it -> it.isListed() && (writesTo(it, guest) || writesTo(guest, it))).isPresent()) {
+    if (own.filter(it -> it.isListed() && (writesTo(it, guest) || writesTo(guest, it)))
+        .isPresent()) {
       return Kind.HAS_RUN;
     }
     // A playbook does not know of the disks and the snapshots that the guest has got since.
@@ -97,8 +97,7 @@ public record Namesake(
   public Optional<FailoverObstacle> obstacle(List<GuestRecord> records) {
     return switch (kind(records)) {
       case HARMLESS -> Optional.empty();
-      case HAS_RUN ->
-          veto(", and has run on its disks", "run \"leasehold status\" on that host");
+      case HAS_RUN -> veto(", and has run on its disks", "run \"leasehold status\" on that host");
       case OTHER_DISKS -> veto(", but other disks", REMOVE);
       case SAVED_MEMORY ->
           veto(
@@ -136,8 +135,7 @@ public record Namesake(
 
   /**
    * Returns the problems to report for the namesakes on a host. The failover check reports the
-   * kinds
-   * that are mere obstacles.
+   * kinds that are mere obstacles.
    *
    * @param finder returns that host's namesake of a guest
    */

@@ -32,7 +32,14 @@ public record Policy(
     Optional<Home.Assignment> home) {
   /** The policy of a guest or a host about which nothing was decided. */
   public static final Policy DEFAULT =
-      new Policy(Instant.EPOCH, Optional.empty(), false, "", Optional.empty(), Optional.empty(), Optional.empty());
+      new Policy(
+          Instant.EPOCH,
+          Optional.empty(),
+          false,
+          "",
+          Optional.empty(),
+          Optional.empty(),
+          Optional.empty());
 
   /**
    * Says that a drain shuts one run of a guest down, for another host to start the guest. The drain

@@ -155,8 +155,8 @@ public final class Verdicts {
   }
 
   /**
-   * Returns the host's answer to a drain: why it has not prepared for the guest, or an empty text if
-   * it has. The result is absent until the host has answered.
+   * Returns the host's answer to a drain: why it has not prepared for the guest, or an empty text
+   * if it has. The result is absent until the host has answered.
    */
   public Optional<String> activation(Policy.Activation request) {
     return Optional.ofNullable(activations.get(request.id()));
@@ -234,9 +234,7 @@ public final class Verdicts {
           boolean isWorded = guests.containsKey(obstacle) || guests.size() < MAX_OBSTACLES;
           FailoverObstacle unlisted =
               obstacle.isDoubt() ? UNLISTED_OBSTACLE.asDoubt() : UNLISTED_OBSTACLE;
-          guests
-              .computeIfAbsent(isWorded ? obstacle : unlisted, _ -> new ArrayList<>())
-              .add(guest);
+          guests.computeIfAbsent(isWorded ? obstacle : unlisted, _ -> new ArrayList<>()).add(guest);
         });
     List<Fields> found = new ArrayList<>();
     guests.forEach(

@@ -374,7 +374,8 @@ class GuestMachineTest {
                 true,
                 false,
                 GuestView.Attempts.NONE),
-            new GuestView.Turn(100, false, true, Optional.empty(), Optional.empty(), false, false, isOverdue));
+            new GuestView.Turn(
+                100, false, true, Optional.empty(), Optional.empty(), false, false, isOverdue));
     Decision decision = GuestMachine.decide(view);
     last = Optional.of(decision);
     return decision;

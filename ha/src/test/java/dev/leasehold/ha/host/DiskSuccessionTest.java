@@ -58,7 +58,8 @@ class DiskSuccessionTest {
                     List.of(),
                     false,
                     Optional.empty(),
-                    Optional.empty(), Home.PRESENT_HOST)
+                    Optional.empty(),
+                    Home.PRESENT_HOST)
                 .ended(End.ON_PURPOSE),
             GuestArchive.of(
                 Map.of(
@@ -177,7 +178,8 @@ class DiskSuccessionTest {
             List.of(),
             false,
             Optional.empty(),
-            Optional.empty(), Home.PRESENT_HOST);
+            Optional.empty(),
+            Home.PRESENT_HOST);
     String pivoted = xml(1024, "system", "new");
     assertThat(
             refusal(new RecordWithArchive(copying, kept.archive()), pivoted, LATER).orElseThrow())
@@ -237,7 +239,8 @@ class DiskSuccessionTest {
         List.of(),
         false,
         Optional.empty(),
-        Optional.empty(), Home.PRESENT_HOST);
+        Optional.empty(),
+        Home.PRESENT_HOST);
   }
 
   @Test

@@ -123,7 +123,8 @@ class StartPlanTest {
 
   @Test
   void theSelectionOfAFirmwareIsLeftOutOnlyBesideItsResult() {
-    String os = "<domain><os firmware='efi'><firmware/><loader secure='yes'>%s</loader></os></domain>";
+    String os =
+        "<domain><os firmware='efi'><firmware/><loader secure='yes'>%s</loader></os></domain>";
     assertThat(DomainXml.withoutImpliedDevices(os.formatted("/code.fd")))
         .isEqualTo("<domain><os><loader secure='yes'>/code.fd</loader></os></domain>");
     assertThat(DomainXml.withoutImpliedDevices(os.formatted(""))).isEqualTo(os.formatted(""));

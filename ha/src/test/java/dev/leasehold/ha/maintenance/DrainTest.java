@@ -206,11 +206,13 @@ class DrainTest implements Drain.DrainPort {
     runs("a", 1);
     noReturn = Optional.of("too new");
     assertThat(foretold(false))
-        .containsExactly("a could not come back from kvm2 to this host: too new", "a migrated to kvm2");
+        .containsExactly(
+            "a could not come back from kvm2 to this host: too new", "a migrated to kvm2");
   }
 
   @Test
-  void aGuestWithSnapshotsDoesNotMigrateToAnOldHostAndTakesRoomOnlyIfItMovesCold() throws IOException {
+  void aGuestWithSnapshotsDoesNotMigrateToAnOldHostAndTakesRoomOnlyIfItMovesCold()
+      throws IOException {
     runs("a", 90);
     has("a", Limit.SNAPSHOTS);
     runs("b", 90);
@@ -575,7 +577,14 @@ class DrainTest implements Drain.DrainPort {
             false,
             GuestRecord.End.NONE);
     return new GuestRecord(
-        guest.guest(), run, guest.leases(), List.of(), false, Optional.empty(), Optional.empty(), Home.PRESENT_HOST);
+        guest.guest(),
+        run,
+        guest.leases(),
+        List.of(),
+        false,
+        Optional.empty(),
+        Optional.empty(),
+        Home.PRESENT_HOST);
   }
 
   @Override

@@ -95,6 +95,8 @@ class HostConnectionsTest {
             SystemProgram.within(90)
                 .run(Stream.concat(prefix.stream(), Stream.of(argv)).toArray(String[]::new));
     MaintenanceSettings settings = new MaintenanceSettings(Duration.ZERO, uri, List.of(options));
-    return new HostConnections(settings, "kvm1", programs).attempt(List.of("kvm2"), true).getFirst();
+    return new HostConnections(settings, "kvm1", programs)
+        .attempt(List.of("kvm2"), true)
+        .getFirst();
   }
 }

@@ -99,6 +99,13 @@ class EarlierRecordsTest {
 
     assertThat(Policy.of(fields))
         .isEqualTo(
-            new Policy(THEN, Optional.of(false), true, "dns", Optional.empty(), Optional.empty(), Optional.empty()));
+            new Policy(
+                THEN,
+                Optional.of(false),
+                true,
+                "dns",
+                Optional.empty(),
+                Optional.empty(),
+                Optional.empty()));
   }
 }

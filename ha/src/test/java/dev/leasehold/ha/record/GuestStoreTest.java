@@ -105,7 +105,8 @@ class GuestStoreTest {
             List.of(THEN),
             true,
             Optional.of(SampleRecords.KVM1),
-            Optional.empty(), Home.PRESENT_HOST),
+            Optional.empty(),
+            Home.PRESENT_HOST),
         archive);
     store.offer(
         new GuestStore.Offer(
@@ -199,7 +200,8 @@ class GuestStoreTest {
                 List.of(),
                 false,
                 Optional.empty(),
-                Optional.empty(), Home.PRESENT_HOST)
+                Optional.empty(),
+                Home.PRESENT_HOST)
             .with(
                 new Leftovers(
                     Optional.of(THEN.plusNanos(1)), Map.of("m2", THEN.plusNanos(2), "m3", THEN)));
@@ -592,7 +594,8 @@ class GuestStoreTest {
             List.of(),
             false,
             Optional.empty(),
-            Optional.empty(), Home.PRESENT_HOST),
+            Optional.empty(),
+            Home.PRESENT_HOST),
         GuestArchive.EMPTY);
     GuestRecord moved = store.record(WEB.uuid()).orElseThrow();
     assertThat(new DiskSuccession(moved).refusal("web", domain(rbd))).isEmpty();

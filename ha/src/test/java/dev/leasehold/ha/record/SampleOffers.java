@@ -45,7 +45,8 @@ public final class SampleOffers {
                     StartVerdict.on(
                         guest,
                         Optional.ofNullable(obstacles.get(guest.guest().name()))
-                            .map(cause -> new FailoverObstacle(cause, "", cause.equals(NO_BRIDGE)))))
+                            .map(
+                                cause -> new FailoverObstacle(cause, "", cause.equals(NO_BRIDGE)))))
             .toList();
     return of(host, new MemoryCapacity(room, List.of()), false, Verdicts.of(verdicts));
   }

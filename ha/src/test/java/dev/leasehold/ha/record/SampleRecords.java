@@ -46,7 +46,8 @@ public final class SampleRecords {
         List.of(),
         false,
         Optional.empty(),
-        Optional.empty(), Home.PRESENT_HOST);
+        Optional.empty(),
+        Home.PRESENT_HOST);
   }
 
   /** The same guest on the host kvmN. */
@@ -64,7 +65,14 @@ public final class SampleRecords {
             false,
             GuestRecord.End.NONE);
     return new GuestRecord(
-        guest.guest(), run, guest.leases(), List.of(), false, Optional.empty(), Optional.empty(), Home.PRESENT_HOST);
+        guest.guest(),
+        run,
+        guest.leases(),
+        List.of(),
+        false,
+        Optional.empty(),
+        Optional.empty(),
+        Home.PRESENT_HOST);
   }
 
   /** Guest web, with these disks. */
@@ -92,7 +100,8 @@ public final class SampleRecords {
         List.of(),
         false,
         Optional.empty(),
-        Optional.empty(), Home.PRESENT_HOST);
+        Optional.empty(),
+        Home.PRESENT_HOST);
   }
 
   public static GuestRecord of(String name) {

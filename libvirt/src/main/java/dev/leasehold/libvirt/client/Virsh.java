@@ -241,7 +241,8 @@ public final class Virsh implements Libvirt {
    */
   public String completed(String hardware) throws LibvirtException {
     String name = "leasehold-check-" + UUID.randomUUID();
-    // libvirt deletes the state of a TPM with its guest, and before 8.9 it has no option against that.
+    // libvirt deletes the state of a TPM with its guest, and before 8.9 it has no option against
+    // that.
     String withoutTpm = hardware.replaceAll("<tpm[ >].*?</tpm>", "");
     return ask(
         withoutTpm.replaceFirst(">", "><name>" + name + "</name>"),

@@ -207,7 +207,8 @@ public record SnapshotList(List<Snapshot> snapshots) {
         .flatMap(it -> XmlElement.parse(it.xml()).stream())
         .filter(
             root ->
-                root.all("disks", "disk").anyMatch(it -> it.attribute("snapshot").equals("internal")))
+                root.all("disks", "disk")
+                    .anyMatch(it -> it.attribute("snapshot").equals("internal")))
         .flatMap(root -> root.all("domain", "os", "nvram"))
         .anyMatch(it -> it.attribute("format").equals("qcow2"));
   }

@@ -54,7 +54,8 @@ class SnapshotListTest {
         new SnapshotList(List.of(taken("d", "", 10, false), taken("c", "d", 11, true)));
     SnapshotList merged = parked.withTakenSince(arrival, meanwhile);
     assertThat(merged.snapshots())
-        .extracting(it -> it.parent() + ">" + it.name() + it.created() + (it.isCurrent() ? "*" : ""))
+        .extracting(
+            it -> it.parent() + ">" + it.name() + it.created() + (it.isCurrent() ? "*" : ""))
         .containsExactly(">a1", "a>b5", "a>c11*", "b>d10");
     assertThat(merged.snapshots().getLast().xml()).contains("<parent><name>b</name></parent>");
     assertThat(parked.withTakenSince(arrival, merged)).isEqualTo(merged);

@@ -186,7 +186,8 @@ public final class OtherHosts {
         List.of(),
         false,
         Optional.empty(),
-        Optional.empty(), Home.PRESENT_HOST);
+        Optional.empty(),
+        Home.PRESENT_HOST);
   }
 
   private void offerForEver() throws IOException, InterruptedException {

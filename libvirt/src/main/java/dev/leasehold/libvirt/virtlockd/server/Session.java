@@ -12,8 +12,8 @@ import java.util.Optional;
 
 /**
  * The state of one connection, and the effect of its calls (docs/spec/libvirt-lockd.md 6). The
- * differences from virtlockd are in docs/spec/libvirt-lockd.md 10 and docs/guide/what-happens-if.md. Not
- * thread-safe.
+ * differences from virtlockd are in docs/spec/libvirt-lockd.md 10 and
+ * docs/guide/what-happens-if.md. Not thread-safe.
  */
 final class Session implements RpcConversation.Calls {
   static final int EIO = 5;

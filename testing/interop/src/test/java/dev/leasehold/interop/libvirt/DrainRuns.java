@@ -23,8 +23,8 @@ import org.junit.jupiter.api.Test;
 /**
  * Drains, reboots and the retirement of a host, with two libvirt hosts and the real script of
  * libvirt-guests (docs/guide/maintenance.md). The hosts have no systemd, so a script stands in for
- * {@code systemctl}. The status during a drain and a reboot is left in {@code target/pages}.
- * Run by name only.
+ * {@code systemctl}. The status during a drain and a reboot is left in {@code target/pages}. Run by
+ * name only.
  */
 @NeedsRoot
 @Order(1) // This class takes long, so it begins first.
@@ -297,7 +297,10 @@ class DrainRuns {
 
   private static void interruptMigrations(LibvirtLab lab) {
     String disk = LibvirtLab.IMAGES + "/web.qcow2";
-    lab.sh("a", "cp -p %1$s %2$s; qemu-img convert -O qcow2 %1$s %2$s".formatted(lab.disk("web.raw"), disk));
+    lab.sh(
+        "a",
+        "cp -p %1$s %2$s; qemu-img convert -O qcow2 %1$s %2$s"
+            .formatted(lab.disk("web.raw"), disk));
     lab.define("a", "web", disk);
     virsh(lab, "a", "start web; snapshot-create-as web root; snapshot-create-as web left");
     virsh(lab, "a", "snapshot-revert web root; snapshot-create-as web right");
@@ -309,11 +312,13 @@ class DrainRuns {
 
     // libvirt refuses the migration, because somebody has taken a snapshot meanwhile.
     String meanwhile = "virsh snapshot-create-as web late; exec virsh \"$@\"";
-    assertThat(lab.interruptMigration("a", "web", "labb", "migrate", meanwhile)).contains("web stays");
+    assertThat(lab.interruptMigration("a", "web", "labb", "migrate", meanwhile))
+        .contains("web stays");
     String all = "late<right left<root right<root root< *late";
     awaitSnapshots(lab, "a", all);
 
-    // The daemon dies together with the command, and the guest is stopped before the daemon is back.
+    // The daemon dies together with the command, and the guest is stopped before the daemon is
+    // back.
     String killBoth = "kill -KILL $(cat /run/lab-virtlockd.pid) $PPID";
     lab.interruptMigration("a", "web", "labb", "migrate", killBoth);
     lab.destroy("a", "web");
@@ -322,9 +327,16 @@ class DrainRuns {
     lab.startSoon("a", "web");
 
     // The command dies after the switch-over, and the destination has a stale list.
-    lab.sh("b", "virsh define /dev/stdin <<'END'\n%s\nEND".formatted(virsh(lab, "a", "dumpxml web --inactive")));
-    String stale = virsh(lab, "a", "snapshot-dumpxml web root").replace("<name>root<", "<name>stale<");
-    lab.sh("b", "virsh snapshot-create web /dev/stdin --redefine --current <<'END'\n%s\nEND".formatted(stale));
+    lab.sh(
+        "b",
+        "virsh define /dev/stdin <<'END'\n%s\nEND"
+            .formatted(virsh(lab, "a", "dumpxml web --inactive")));
+    String stale =
+        virsh(lab, "a", "snapshot-dumpxml web root").replace("<name>root<", "<name>stale<");
+    lab.sh(
+        "b",
+        "virsh snapshot-create web /dev/stdin --redefine --current <<'END'\n%s\nEND"
+            .formatted(stale));
     lab.interruptMigration("a", "web", "labb", "migrate", "virsh \"$@\"; " + kill);
     awaitSnapshots(lab, "b", all);
 
@@ -336,7 +348,9 @@ class DrainRuns {
     virsh(lab, "a", "snapshot-revert web left");
   }
 
-  /** Waits until a host lists these snapshots of web with their parents, and then the current one. */
+  /**
+   * Waits until a host lists these snapshots of web with their parents, and then the current one.
+   */
   private static void awaitSnapshots(LibvirtLab lab, String host, String expected) {
     String list =
         """

@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * The wanted and the real states of guests on two libvirt hosts: crashes, a migration, an older
- * definition, a power cut, and a host that goes offline. The status at each of those moments
- * is left in {@code target/pages}, for a person to look at.
+ * definition, a power cut, and a host that goes offline. The status at each of those moments is
+ * left in {@code target/pages}, for a person to look at.
  */
 @NeedsRoot
 class GuestStatesRuns {
@@ -56,7 +56,11 @@ class GuestStatesRuns {
     for (String name : List.of("web", "plain", "chosen", "exempt")) {
       number++;
       String devices = name.equals("chosen") ? AGENT : "";
-      lab.define(Map.of("DOMUUID", new UUID(1, number) + "", "LEASE_XML", devices), "a", name, lab.disk(name + ".raw"));
+      lab.define(
+          Map.of("DOMUUID", new UUID(1, number) + "", "LEASE_XML", devices),
+          "a",
+          name,
+          lab.disk(name + ".raw"));
     }
     virsh(lab, "a", "autostart web; autostart exempt; start web; start plain; start chosen");
     lab.leasehold("a", "ha", "chosen", "on").succeeded();

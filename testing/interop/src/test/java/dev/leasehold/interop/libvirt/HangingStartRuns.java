@@ -14,8 +14,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * A guest crashes, and its restart on the same host hangs. The other host must start the guest, and the
- * start that hung must not become a second QEMU when it continues. Run by name only.
+ * A guest crashes, and its restart on the same host hangs. The other host must start the guest, and
+ * the start that hung must not become a second QEMU when it continues. Run by name only.
  */
 @NeedsRoot
 @Order(1) // This class mostly waits, and for long, so it begins first.

@@ -136,9 +136,16 @@ class HighAvailabilityTest {
 
   /** The command is killed at the moment at which no libvirt lists the snapshot. */
   private void itsSnapshotOutlivesAKilledMigration() {
-    lab.virsh("a", "snapshot-create-as vault one --memspec /run/one.memory --diskspec vda,snapshot=no").succeeded();
+    lab.virsh(
+            "a",
+            "snapshot-create-as vault one --memspec /run/one.memory --diskspec vda,snapshot=no")
+        .succeeded();
     lab.interruptMigration(
-        "a", GUEST, "labb", "migrate", "virsh snapshot-list vault --name >/run/listed; kill -KILL $PPID");
+        "a",
+        GUEST,
+        "labb",
+        "migrate",
+        "virsh snapshot-list vault --name >/run/listed; kill -KILL $PPID");
     assertThat(lab.sh("a", "cat /run/listed")).isEmpty();
     lab.await("a", "the snapshot", () -> currentSnapshot("a").equals("one"));
   }

@@ -324,7 +324,13 @@ final class LibvirtLab implements AutoCloseable {
     return sh(
         host,
         TestScripts.command(
-            LibvirtLab.class, "interrupt-migration.sh", leasehold().toString(), guest, to, word, commands));
+            LibvirtLab.class,
+            "interrupt-migration.sh",
+            leasehold().toString(),
+            guest,
+            to,
+            word,
+            commands));
   }
 
   /** Returns the program of the file system with faults, for the setting {@code LEASES_FS}. */

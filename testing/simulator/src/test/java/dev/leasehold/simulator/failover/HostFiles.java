@@ -133,7 +133,9 @@ final class HostFiles implements LocalDefinitions {
                     other.uuid(),
                     find(other.uuid(), name).orElseThrow(),
                     other.diskNames(),
-                    host.daemon().filter(it -> it.libvirt().hasProcess(other.uuid(), name)).isPresent(),
+                    host.daemon()
+                        .filter(it -> it.libvirt().hasProcess(other.uuid(), name))
+                        .isPresent(),
                     false));
   }
 

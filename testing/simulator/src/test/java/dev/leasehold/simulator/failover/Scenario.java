@@ -505,7 +505,11 @@ public final class Scenario implements World.Driver {
     try {
       home =
           Home.next(
-              kept.record(), host.machine(), host.toString(), false, world.records()::policiesOfMove);
+              kept.record(),
+              host.machine(),
+              host.toString(),
+              false,
+              world.records()::policiesOfMove);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -513,7 +517,8 @@ public final class Scenario implements World.Driver {
         .records()
         .put(
             new RecordWithArchive(
-                kept.record().fetchedBy(host.machine(), host.toString(), local, home), kept.archive()));
+                kept.record().fetchedBy(host.machine(), host.toString(), local, home),
+                kept.archive()));
   }
 
   /** Does what {@code drain --cold} does before it shuts a guest down. */

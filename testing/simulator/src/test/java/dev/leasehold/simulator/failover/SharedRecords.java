@@ -85,7 +85,8 @@ final class SharedRecords implements GuestRecords {
     }
 
     Home.MovePolicies policiesOfMove(GuestRecord before) {
-      return new Home.MovePolicies(policy(before.uuid().toString()), policy(before.run().machine()));
+      return new Home.MovePolicies(
+          policy(before.uuid().toString()), policy(before.run().machine()));
     }
 
     String homeOf(GuestRecord record) {
@@ -298,8 +299,7 @@ final class SharedRecords implements GuestRecords {
         Optional.of(FailoverObstacle.of("the bridge or interface br7 is missing").asDoubt())
             .filter(_ -> host.traits().contains(FailoverHost.Trait.DOUBTS));
     Verdicts verdicts =
-        Verdicts.of(
-            records().stream().map(it -> Verdicts.StartVerdict.on(it, doubt)).toList());
+        Verdicts.of(records().stream().map(it -> Verdicts.StartVerdict.on(it, doubt)).toList());
     Offer offer =
         new Offer(
             host.machine(),

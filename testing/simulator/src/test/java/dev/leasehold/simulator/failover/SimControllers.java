@@ -156,7 +156,8 @@ final class SimControllers implements Ports.DaemonPort {
         && me.isPresent()
         && (world.scheduler().now() >= offerAt || !me.equals(offeredAs))) {
       MemoryCapacity room =
-          MemoryCapacity.of(world.settings().restarts(), host.memory(), scheduler.committedMemory());
+          MemoryCapacity.of(
+              world.settings().restarts(), host.memory(), scheduler.committedMemory());
       records.offer(me.get(), room, agents);
       offerAt = world.scheduler().now() + OFFER;
       offeredAs = me;

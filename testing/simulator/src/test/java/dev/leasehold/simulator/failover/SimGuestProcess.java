@@ -24,12 +24,22 @@ import java.util.Optional;
  * A simulated process as the controllers see it at one moment, in place of libvirt's status file.
  */
 record SimGuestProcess(
-    World world, Qemu qemu, Qemu.Phase phase, boolean isHalted, boolean isInBlockJob, boolean hasConnectedAgent)
+    World world,
+    Qemu qemu,
+    Qemu.Phase phase,
+    boolean isHalted,
+    boolean isInBlockJob,
+    boolean hasConnectedAgent)
     implements GuestProcess {
 
   static SimGuestProcess of(World world, Qemu qemu) {
     return new SimGuestProcess(
-        world, qemu, qemu.phase(), qemu.halt().isPresent(), qemu.isInBlockJob(), qemu.hasConnectedAgent());
+        world,
+        qemu,
+        qemu.phase(),
+        qemu.halt().isPresent(),
+        qemu.isInBlockJob(),
+        qemu.hasConnectedAgent());
   }
 
   private HostFiles files() {

@@ -363,8 +363,7 @@ final class Vm {
     Home.MovePolicies policies = world.records().policiesOfMove(before);
     // A start by hand after an attempted restart completes that failover.
     boolean isByPerson =
-        how.equals(Optional.of(Start.RESTART))
-                || before.tried()
+        how.equals(Optional.of(Start.RESTART)) || before.tried()
             ? before.run().end() == End.DRAINED
                 && policies.ofGuest().handOver().filter(it -> it.target().equals(host)).isPresent()
             : how.isPresent();
@@ -377,7 +376,8 @@ final class Vm {
           .scheduler()
           .fail(
               "wrong-home",
-              "%s on %s after %s has the home %s, not %s".formatted(name, host, how, found, expected));
+              "%s on %s after %s has the home %s, not %s"
+                  .formatted(name, host, how, found, expected));
     }
     if (hasMoved) {
       world.count(changes ? "home: follows a person" : "home: stays");
@@ -520,7 +520,8 @@ final class Vm {
   }
 
   void isUndefinedByDaemon(FailoverHost host) {
-    if (last.isEmpty() && othersOnItsDisks().anyMatch(it -> it.name.equals(name) && it.claims > 0)) {
+    if (last.isEmpty()
+        && othersOnItsDisks().anyMatch(it -> it.name.equals(name) && it.claims > 0)) {
       return;
     }
     world.count("leftover: removed");
