@@ -119,7 +119,7 @@ public final class DrainCommand extends Subcommand {
       host.printLine("Nothing was changed.");
       return ExitCode.NO.number();
     }
-    return dryRun ? dryRun(host, drain) : host.exclusively(_ -> drain(host, drain, terminal));
+    return dryRun ? dryRun(host, drain) : host.exclusively(_ -> drain(host, drain));
   }
 
   /**
@@ -162,7 +162,7 @@ public final class DrainCommand extends Subcommand {
     return host.exitCode(staying);
   }
 
-  private static int drain(DrainSite host, Drain drain, Terminal terminal) throws IOException {
+  private static int drain(DrainSite host, Drain drain) throws IOException {
     String name = host.machine().name();
     if (host.store().isPresent()) {
       adoptHomeless(host);
