@@ -179,10 +179,11 @@ class FailoverCheckRuns {
             "check",
             said -> !said.contains("guest mended") && said.contains("port 5977"));
     assertThat(check)
-        .contains("3 of 12 HA guests would fail over, 7 might, and 2 would stay down")
+        .contains("3 of 12 HA guests would fail over, 6 might, and 3 would stay down")
         .contains("guest hooked on laba " + DOUBTED + ": on labb: the bridge or interface br9")
         .contains("guest db1 on laba would fail over to labb, although")
-        .contains("guest db2 on labb " + DOUBTED + ": on laba: port 5977");
+        // The two big guests overcommit their host.
+        .contains("guest db2 on labb would not fail over: on laba: it needs 64 MiB, and 0 MiB");
     STRANDED.forEach(
         (guest, cause) ->
             assertThat(check.lines())
