@@ -353,7 +353,7 @@ public final class GuestStore implements GuestRecords {
     requireReplaceable(name, record.run().machine(), files.key().ids());
     long serial = serials.next(files.cluster(), name);
     files.write(name, GUEST_KIND.encode(fields(record).put("serial", serial)), archive.bytes());
-    serials.remember(files.cluster(), name, serial);
+    serials.remember(files.cluster(), name, serial, record);
     directory.remove(WITHDRAWN + record.uuid());
     listing.announceChange();
   }
@@ -477,13 +477,13 @@ public final class GuestStore implements GuestRecords {
    * file is read. The higher serial number of the newer record must not make the record that was
    * read look like a replay, and the end of the withdrawal must not make it valid.
    *
-   * @param serial the highest serial number that this host had seen
+   * @param seen the record with the highest serial number that this host had seen
    */
-  private record Prior(long serial, boolean isWithdrawn) {}
+  private record Prior(SerialMemory.Newest seen, boolean isWithdrawn) {}
 
   private Prior prior(SealedFiles files, String name) throws IOException {
     return new Prior(
-        serials.highest(files.cluster(), name), exists(WITHDRAWN + name.substring(GUEST.length())));
+        serials.newest(files.cluster(), name), exists(WITHDRAWN + name.substring(GUEST.length())));
   }
 
   /** Parses the record of a guest, and refuses it if this host has seen a newer one. */
@@ -494,15 +494,15 @@ public final class GuestStore implements GuestRecords {
     long serial =
         SerialMemory.serialIn(fields)
             .orElseThrow(() -> new DamagedRecordException("it has no serial number"));
-    if (serial < prior.serial()) {
+    if (prior.seen().outdates(record, serial)) {
       throw new DamagedRecordException(
           ("this host has seen a newer record of guest %s, so an old one was put back (a start by"
                   + " hand replaces it; after a restore from a backup, see \"leasehold setup"
                   + " --recover\")")
               .formatted(record.guest().name()));
     }
-    if (serial > prior.serial()) {
-      serials.remember(files.cluster(), name, serial);
+    if (serial > prior.seen().serial()) {
+      serials.remember(files.cluster(), name, serial, record);
     }
     return prior.isWithdrawn() ? record.withdrawn() : record;
   }

@@ -16,6 +16,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.TimeUnit;
 
 /**
  * The highest serial number that this host has seen in each sealed record. Whoever can write to the
@@ -25,6 +26,26 @@ import java.util.UUID;
 final class SerialMemory {
   private static final RecordKind KIND = new RecordKind("serial", 1);
   private static final Duration CENTURY = Duration.ofDays(36_500);
+
+  /** The most by which the serial numbers of two writes that cross each other may differ. */
+  private static final Duration CROSSING = Duration.ofMinutes(2);
+
+  /** The highest serial number of a guest's record, with that record's host and first lease. */
+  record Newest(long serial, String machine, String lease, long lver) {
+    /**
+     * Whether a record is older than this one. In a migration, the source's last write can overtake
+     * the destination's first write, which then lands last with the lower serial number. The
+     * version of the lease shows that the destination's record is the newer one all the same.
+     */
+    boolean outdates(GuestRecord record, long itsSerial) {
+      boolean isOfNextHost =
+          serial - itsSerial < TimeUnit.MICROSECONDS.convert(CROSSING)
+              && !record.run().machine().equals(machine)
+              && record.leases().stream()
+                  .anyMatch(it -> it.name().equals(lease) && it.lver() > lver);
+      return itsSerial < serial && !isOfNextHost;
+    }
+  }
 
   private final Path directory;
   private final Records records;
@@ -65,12 +86,21 @@ final class SerialMemory {
   /**
    * The highest serial number of a record; 0 if none was seen, or if its file on this host is lost.
    */
-  long highest(UUID cluster, String name) {
+  private long highest(UUID cluster, String name) {
+    return newest(cluster, name).serial();
+  }
+
+  /** Returns what this host has noted of the record with the highest serial number. */
+  Newest newest(UUID cluster, String name) {
+    Fields note = recall(cluster, name).orElseGet(Fields::new);
     try {
-      Optional<Fields> seen = recall(cluster, name);
-      return seen.isEmpty() ? 0 : seen.get().get("serial", Long::parseLong);
+      return new Newest(
+          note.find("serial", Long::parseLong).orElse(0L),
+          note.find("machine").orElse(""),
+          note.find("lease").orElse(""),
+          note.find("lver", Long::parseLong).orElse(Long.MAX_VALUE));
     } catch (DamagedRecordException e) {
-      return 0;
+      return new Newest(0, "", "", Long.MAX_VALUE);
     }
   }
 
@@ -98,9 +128,22 @@ final class SerialMemory {
   }
 
   /** Remembers a serial number, unless a higher one is known. */
-  synchronized void remember(UUID cluster, String name, long serial) {
+  void remember(UUID cluster, String name, long serial) {
+    raise(cluster, name, serial, new Fields());
+  }
+
+  /** Remembers a guest's record as the {@link Newest}, unless a higher serial number is known. */
+  void remember(UUID cluster, String name, long serial, GuestRecord record) {
+    Fields run = new Fields().put("machine", record.run().machine());
+    record.leases().stream()
+        .findFirst()
+        .ifPresent(it -> run.put("lease", it.name()).put("lver", it.lver()));
+    raise(cluster, name, serial, run);
+  }
+
+  private synchronized void raise(UUID cluster, String name, long serial, Fields content) {
     if (serial > highest(cluster, name)) {
-      replace(cluster, name, serial, new Fields());
+      replace(cluster, name, serial, content);
     }
   }
 

@@ -77,6 +77,51 @@ class GuestStoreTest {
         () -> Optional.of(cluster));
   }
 
+  private static GuestRecord runOn(int host, long lver) {
+    GuestRecord.RecordedLease lease = WEB.leases().getFirst();
+    return new GuestRecord(
+        WEB.guest(),
+        SampleRecords.on(host, true, WEB).run(),
+        List.of(new GuestRecord.RecordedLease(lease.name(), lease.disk(), lver)),
+        List.of(),
+        false,
+        Optional.empty(),
+        Optional.empty(),
+        Home.PRESENT_HOST);
+  }
+
+  @Test
+  void theRecordOfADestinationCountsAlthoughTheSourcesLastWriteHasOvertakenIt() throws IOException {
+    GuestStore destination = host("kvm2", key, CLUSTER);
+    GuestStore third = host("kvm3", key, CLUSTER);
+    destination.keep(runOn(2, 6), archive);
+    byte[] overtaken = Files.readAllBytes(file);
+    store.keep(runOn(1, 5), archive);
+    assertThat(third.record(WEB.uuid())).contains(runOn(1, 5));
+
+    Files.write(file, overtaken);
+
+    assertThat(store.record(WEB.uuid())).contains(runOn(2, 6));
+    assertThat(third.record(WEB.uuid())).contains(runOn(2, 6));
+
+    destination.keep(runOn(2, 6).ended(GuestRecord.End.ON_PURPOSE), archive);
+    assertThat(store.record(WEB.uuid())).isPresent();
+    Files.write(file, overtaken);
+    assertThat(store.record(WEB.uuid())).as("a replay after the next write").isEmpty();
+  }
+
+  @Test
+  void onlyARecentRecordOfAnotherHostWithALaterLeaseMayHaveALowerSerialNumber() {
+    long serial = 1_000_000_000;
+    SerialMemory.Newest seen =
+        new SerialMemory.Newest(serial, "m1", WEB.leases().getFirst().name(), 5);
+
+    assertThat(seen.outdates(runOn(2, 6), serial - 1)).isFalse();
+    assertThat(seen.outdates(runOn(2, 5), serial - 1)).isTrue();
+    assertThat(seen.outdates(runOn(1, 6), serial - 1)).isTrue();
+    assertThat(seen.outdates(runOn(2, 6), serial - 120_000_000)).isTrue();
+  }
+
   @Test
   void anOfferKeepsItsTotalMemoryAndItsAgents() throws IOException {
     GuestStore.Offer offer =
