@@ -292,7 +292,9 @@ class DrainRuns {
 
   @Test
   void theListOfSnapshotsSurvivesEachInterruptionOfAMigration() throws Exception {
-    play(true, DrainRuns::interruptMigrations);
+    // These hosts have no systemd to keep the connection of a killed daemon to wdmd open, so a
+    // watchdog would reset them.
+    play(DrainRuns::interruptMigrations);
   }
 
   private static void interruptMigrations(LibvirtLab lab) {
@@ -343,6 +345,7 @@ class DrainRuns {
     // The source loses its power while no libvirt has the list.
     lab.interruptMigration("b", "web", "laba", "migrate", killBoth);
     lab.run("cut", "b").succeeded();
+    lab.await("a", "the fencing", () -> lab.leasehold("a", "fenced", "--yes", "labb").code() == 0);
     awaitState(lab, "a", "running (booted)");
     awaitSnapshots(lab, "a", all);
     virsh(lab, "a", "snapshot-revert web left");
