@@ -163,8 +163,8 @@ public final class HostConnections {
       }
       if (error.contains("Host key verification failed") || error.contains("Permission denied (")) {
         return ("run as root on %s: ls ~/.ssh/id_*.pub || ssh-keygen -t ed25519 -N '' -f"
-                    + " ~/.ssh/id_ed25519; ssh-copy-id %s # if %s takes no password, append that"
-                    + " .pub file to ~/.ssh/authorized_keys there")
+                + " ~/.ssh/id_ed25519; ssh-copy-id %s # if %s takes no password, append that"
+                + " .pub file to ~/.ssh/authorized_keys there")
             .formatted(from, login, to);
       }
     }
