@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>dev.leasehold</groupId>
   <artifactId>leasehold-parent</artifactId>
-  <version>0.4.0</version>
+  <version>0.5.0</version>
   <packaging>pom</packaging>
   <name>Leasehold</name>
   <description>A lock manager that keeps two virtual machines off one disk.</description>

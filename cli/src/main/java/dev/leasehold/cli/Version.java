@@ -4,7 +4,7 @@ package dev.leasehold.cli;
 /** The version of this program. */
 public final class Version {
   /** The version number. {@code CommandLineTest} checks that it is the project's version. */
-  public static final String TEXT = "0.4.0";
+  public static final String TEXT = "0.5.0";
 
   private Version() {}
 
