@@ -29,6 +29,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -503,6 +504,8 @@ public final class GuestStore implements GuestRecords {
     }
     if (serial > prior.seen().serial()) {
       serials.remember(files.cluster(), name, serial, record);
+    } else if (serial < prior.seen().serial()) {
+      serials.rememberOvertaken(files.cluster(), name, serial);
     }
     return prior.isWithdrawn() ? record.withdrawn() : record;
   }
@@ -611,6 +614,13 @@ public final class GuestStore implements GuestRecords {
   @Override
   public List<Offer> offers() throws IOException {
     return hosts().values();
+  }
+
+  /** Reads the newest offer under a host name. A reinstalled host has also left an older offer. */
+  public Optional<Offer> offerOf(String host) throws IOException {
+    return offers().stream()
+        .filter(it -> it.host().equalsIgnoreCase(host))
+        .max(Comparator.comparing(Offer::at));
   }
 
   /**

@@ -6,6 +6,7 @@ import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
+import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.linux.OpenDirectory;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -30,20 +31,48 @@ final class SerialMemory {
   /** The most by which the serial numbers of two writes that cross each other may differ. */
   private static final Duration CROSSING = Duration.ofMinutes(2);
 
-  /** The highest serial number of a guest's record, with that record's host and first lease. */
-  record Newest(long serial, String machine, String lease, long lver) {
+  /**
+   * The highest serial number of a guest's record, with that record's host and first lease.
+   *
+   * @param since when the guest came to that host
+   * @param floor the lowest serial number that a record of the guest's next host may have
+   */
+  record Newest(long serial, String machine, Instant since, String lease, long lver, long floor) {
+    static Newest of(long serial, GuestRecord record) {
+      Optional<RecordedLease> first = record.leases().stream().findFirst();
+      return new Newest(
+          serial,
+          record.run().machine(),
+          record.run().since(),
+          first.map(RecordedLease::name).orElse(""),
+          first.map(RecordedLease::lver).orElse(Long.MAX_VALUE),
+          serial - TimeUnit.MICROSECONDS.convert(CROSSING));
+    }
+
     /**
      * Whether a record is older than this one. In a migration, the source's last write can overtake
      * the destination's first write, which then lands last with the lower serial number. The
-     * version of the lease shows that the destination's record is the newer one all the same.
+     * version of the lease shows that the destination's record is the newer one all the same. The
+     * guest must also have come to that host later, because whoever can write to the storage can
+     * reset the version of a lease.
      */
     boolean outdates(GuestRecord record, long itsSerial) {
       boolean isOfNextHost =
-          serial - itsSerial < TimeUnit.MICROSECONDS.convert(CROSSING)
+          itsSerial >= floor
               && !record.run().machine().equals(machine)
+              && record.run().since().isAfter(since)
               && record.leases().stream()
                   .anyMatch(it -> it.name().equals(lease) && it.lver() > lver);
       return itsSerial < serial && !isOfNextHost;
+    }
+
+    private Fields noteWithFloor(long newFloor) {
+      return new Fields()
+          .put("machine", machine)
+          .put("since", since)
+          .put("lease", lease)
+          .put("lver", lver)
+          .put("floor", newFloor);
     }
   }
 
@@ -97,10 +126,12 @@ final class SerialMemory {
       return new Newest(
           note.find("serial", Long::parseLong).orElse(0L),
           note.find("machine").orElse(""),
+          note.find("since", Instant::parse).orElse(Instant.MAX),
           note.find("lease").orElse(""),
-          note.find("lver", Long::parseLong).orElse(Long.MAX_VALUE));
+          note.find("lver", Long::parseLong).orElse(Long.MAX_VALUE),
+          note.find("floor", Long::parseLong).orElse(Long.MAX_VALUE));
     } catch (DamagedRecordException e) {
-      return new Newest(0, "", "", Long.MAX_VALUE);
+      return new Newest(0, "", Instant.MAX, "", Long.MAX_VALUE, Long.MAX_VALUE);
     }
   }
 
@@ -134,11 +165,16 @@ final class SerialMemory {
 
   /** Remembers a guest's record as the {@link Newest}, unless a higher serial number is known. */
   void remember(UUID cluster, String name, long serial, GuestRecord record) {
-    Fields run = new Fields().put("machine", record.run().machine());
-    record.leases().stream()
-        .findFirst()
-        .ifPresent(it -> run.put("lease", it.name()).put("lver", it.lver()));
-    raise(cluster, name, serial, run);
+    Newest newest = Newest.of(serial, record);
+    raise(cluster, name, serial, newest.noteWithFloor(newest.floor()));
+  }
+
+  /** Remembers a record that was accepted below the highest serial number as the new floor. */
+  synchronized void rememberOvertaken(UUID cluster, String name, long serial) {
+    Newest newest = newest(cluster, name);
+    if (serial > newest.floor()) {
+      replace(cluster, name, newest.serial(), newest.noteWithFloor(serial));
+    }
   }
 
   private synchronized void raise(UUID cluster, String name, long serial, Fields content) {

@@ -77,11 +77,25 @@ class GuestStoreTest {
         () -> Optional.of(cluster));
   }
 
+  /** Returns a run of the guest, which has come to its hosts in the order of their numbers. */
   private static GuestRecord runOn(int host, long lver) {
+    GuestRecord.Run run = SampleRecords.on(host, true, WEB).run();
+    Instant since = SampleRecords.THEN.plusSeconds(host);
     GuestRecord.RecordedLease lease = WEB.leases().getFirst();
     return new GuestRecord(
         WEB.guest(),
-        SampleRecords.on(host, true, WEB).run(),
+        new GuestRecord.Run(
+            run.machine(),
+            run.host(),
+            run.member(),
+            run.watchdog(),
+            run.fireTimeout(),
+            run.id(),
+            since,
+            since,
+            false,
+            run.end(),
+            run.halt()),
         List.of(new GuestRecord.RecordedLease(lease.name(), lease.disk(), lver)),
         List.of(),
         false,
@@ -113,13 +127,41 @@ class GuestStoreTest {
   @Test
   void onlyARecentRecordOfAnotherHostWithALaterLeaseMayHaveALowerSerialNumber() {
     long serial = 1_000_000_000;
-    SerialMemory.Newest seen =
-        new SerialMemory.Newest(serial, "m1", WEB.leases().getFirst().name(), 5);
+    SerialMemory.Newest seen = SerialMemory.Newest.of(serial, runOn(1, 5));
 
     assertThat(seen.outdates(runOn(2, 6), serial - 1)).isFalse();
     assertThat(seen.outdates(runOn(2, 5), serial - 1)).isTrue();
     assertThat(seen.outdates(runOn(1, 6), serial - 1)).isTrue();
-    assertThat(seen.outdates(runOn(2, 6), serial - 120_000_000)).isTrue();
+    assertThat(seen.outdates(runOn(2, 6), serial - 120_000_001)).isTrue();
+  }
+
+  @Test
+  void aLeaseWhoseVersionWasResetAllowsNoReplayOfTheFormerHostsRecord() throws IOException {
+    store.keep(runOn(1, 6), archive);
+    byte[] former = Files.readAllBytes(file);
+    host("kvm2", key, CLUSTER).keep(runOn(2, 1), archive);
+    assertThat(store.record(WEB.uuid())).contains(runOn(2, 1));
+
+    Files.write(file, former);
+
+    assertThat(store.record(WEB.uuid())).isEmpty();
+  }
+
+  @Test
+  void ofTwoOvertakenRecordsTheEarlierOneCannotBeReplayed() throws IOException {
+    GuestStore destination = host("kvm2", key, CLUSTER);
+    destination.keep(runOn(2, 6), archive);
+    byte[] running = Files.readAllBytes(file);
+    destination.keep(runOn(2, 6).ended(GuestRecord.End.ON_PURPOSE), archive);
+    byte[] stopped = Files.readAllBytes(file);
+    store.keep(runOn(1, 5), archive);
+    Files.write(file, stopped);
+    assertThat(store.record(WEB.uuid())).isPresent();
+    assertThat(store.record(WEB.uuid())).as("when it is read again").isPresent();
+
+    Files.write(file, running);
+
+    assertThat(store.record(WEB.uuid())).isEmpty();
   }
 
   @Test
