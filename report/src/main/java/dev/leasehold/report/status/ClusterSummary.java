@@ -98,12 +98,11 @@ final class ClusterSummary {
       return withoutHa == 1 ? "it has no HA" : "none has HA";
     }
     // The failover check covers only the guests that run.
-    boolean isKnown =
-        report.host().covered().orElse(false)
-            && !mayLackGuests()
-            && started.stream().allMatch(guest -> runs(guest) || guest.ha() == Guest.Ha.OFF);
-    if (!isKnown) {
+    if (mayLackGuests() || started.stream().anyMatch(it -> !runs(it) && it.ha() != Guest.Ha.OFF)) {
       return "it is not known whether the cluster can lose a host";
+    }
+    if (!report.host().covered().orElse(false)) {
+      return "the failover check has yet to show that the cluster can lose a host";
     }
     String exempt = withoutHa == 1 ? "1 guest has" : withoutHa + " guests have";
     return "the cluster can lose any one host"

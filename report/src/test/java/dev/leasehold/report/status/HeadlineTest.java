@@ -60,7 +60,7 @@ class HeadlineTest {
   void coverIsNotClaimedBeforeTheFailoverCheckHasProvedIt() {
     Report unchecked = cluster(State.RUNNING, Ha.ON).build();
     assertThat(Headline.of(USAGE, List.of(), Optional.of(unchecked)).line())
-        .endsWith("it is not known whether the cluster can lose a host");
+        .endsWith("the failover check has yet to show that the cluster can lose a host");
     assertThat(headline(State.UNKNOWN, Ha.ON).line()).contains("(1 unknown), and it is not known");
   }
 
