@@ -571,17 +571,23 @@ refuses_upgrade_with_two_stores() {
   on kvm1 leasehold stores remove --yes /mnt/second/leases
 }
 
-scene_upgrade() { # Both hosts have the previous version, and are upgraded under their guests once an additional store is removed. Then kvm2 dies.
+scene_upgrade() { # Both hosts have the previous version, and an additional store that must go first. kvm1 is upgraded in a drain, and kvm2 under its guest. Then kvm2 dies.
   local host former
   stage_protected "$run/earlier"
   note "from $(dpkg-deb -f "$run"/earlier/leasehold_*.deb Version)"
   refuses_upgrade_with_two_stores
   all_write
+  await_offers
+  on kvm1 leasehold drain
   skip_notifications # The previous version warns of its set-up, and of the removed store.
   for host in kvm1 kvm2; do
     former=$(daemon_pid $host)
     install_packages $host
     [ "$(daemon_pid $host)" != "$former" ] || fail "$host still runs the daemon of the previous version"
+    if [ $host = kvm1 ]; then
+      on kvm1 leasehold drain --end --bring-back
+      runs kvm1 web1 && runs kvm1 vault || fail 'the guests that the previous version has moved off kvm1 have not come back'
+    fi
     await_protection # After the first round, the hosts have different versions.
     refuses_second_start
   done
