@@ -23,6 +23,7 @@ import dev.leasehold.ha.maintenance.Drain;
 import dev.leasehold.ha.maintenance.Drain.HostedGuest;
 import dev.leasehold.ha.maintenance.GuestMover;
 import dev.leasehold.ha.maintenance.HostConnections;
+import dev.leasehold.ha.maintenance.MigrationFailure;
 import dev.leasehold.ha.maintenance.Mobility;
 import dev.leasehold.ha.maintenance.StoragePace;
 import dev.leasehold.ha.placement.FailoverFacts;
@@ -47,7 +48,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -202,9 +202,9 @@ final class DrainSite implements Drain.DrainPort {
     if (host.equalsIgnoreCase(machine.name())) {
       return machine.id();
     }
-    return store.orElseThrow().offers().stream()
-        .filter(it -> it.host().equalsIgnoreCase(host))
-        .max(Comparator.comparing(GuestStore.Offer::at))
+    return store
+        .orElseThrow()
+        .offerOf(host)
         .map(GuestStore.Offer::machine)
         .orElseThrow(
             () ->
@@ -212,6 +212,20 @@ final class DrainSite implements Drain.DrainPort {
                     ExitCode.NO_INPUT,
                     "no host with HA is called %s\nSee \"leasehold status\"."
                         .formatted(Printable.line(host))));
+  }
+
+  /**
+   * Reads the record of the guest that the user has given by its name or its UUID.
+   *
+   * @throws Failure if several guests have that name
+   */
+  Optional<GuestRecord> recordCalled(String guest) throws IOException, Failure {
+    List<GuestRecord> all = store.isPresent() ? store.get().records() : List.of();
+    List<GuestRecord> found =
+        all.stream().filter(it -> it.isListed() && it.matchesName(guest)).toList();
+    return found.isEmpty()
+        ? Optional.empty()
+        : Optional.of(GuestsCommand.one(Optional.of(guest), found));
   }
 
   /** Prints for how long slow storage will pause the chosen guests; false if the pause is short. */
@@ -282,7 +296,7 @@ final class DrainSite implements Drain.DrainPort {
     return new GuestMover(guest, machine.id(), config, store, ports);
   }
 
-  private Optional<String> noted(HostedGuest guest, String host, Optional<String> failure) {
+  private <T> Optional<T> noted(HostedGuest guest, String host, Optional<T> failure) {
     if (failure.isEmpty()) {
       moved.accept(guest, host);
     }
@@ -397,8 +411,8 @@ final class DrainSite implements Drain.DrainPort {
   }
 
   @Override
-  public Optional<String> migrate(HostedGuest guest, String host, BooleanSupplier isCancelled)
-      throws IOException {
+  public Optional<MigrationFailure> migrate(
+      HostedGuest guest, String host, BooleanSupplier isCancelled) throws IOException {
     return noted(guest, host, moverOf(guest).migrate(host, isCancelled));
   }
 

@@ -85,11 +85,10 @@ public final class HomeCommand extends Subcommand {
           "HA is not set up, so guests have no homes\n"
               + "Run this on a guest's host: leasehold migrate GUEST HOST");
     }
-    FailoverFacts facts = host.facts().orElseThrow();
-    Homes homes = new Homes(facts);
+    Homes homes = new Homes(host.facts().orElseThrow());
     List<GuestRecord> guests = new ArrayList<>();
     for (String name : names) {
-      guests.add(recordOf(name, facts));
+      guests.add(host.recordCalled(name).orElseThrow(() -> withoutRecord(name)));
     }
     if (newHome.isPresent()) {
       String home = known(newHome.get(), homes);
@@ -109,16 +108,11 @@ public final class HomeCommand extends Subcommand {
     return send(guests, new Relocation(host, cold, dryRun), terminal);
   }
 
-  private static GuestRecord recordOf(String name, FailoverFacts facts) throws Failure {
-    List<GuestRecord> found =
-        facts.records().stream().filter(it -> it.isListed() && it.matchesName(name)).toList();
-    if (found.isEmpty()) {
-      throw new Failure(
-          ExitCode.NO_INPUT,
-          "guest %s has no record, and so no home\n\"leasehold guests\" shows those that are known."
-              .formatted(Printable.line(name)));
-    }
-    return GuestsCommand.one(Optional.of(name), found);
+  private static Failure withoutRecord(String guest) {
+    return new Failure(
+        ExitCode.NO_INPUT,
+        "guest %s has no record, and so no home\n\"leasehold guests\" shows those that are known."
+            .formatted(Printable.line(guest)));
   }
 
   private static String known(String name, Homes homes) throws Failure {
@@ -172,7 +166,11 @@ public final class HomeCommand extends Subcommand {
     DrainSite host = relocation.host();
     FailoverFacts facts = host.facts().orElseThrow();
     Homes homes = new Homes(facts);
-    GuestRecord guest = recordOf(uuid.toString(), facts);
+    GuestRecord guest =
+        facts.records().stream()
+            .filter(it -> it.isListed() && it.uuid().equals(uuid))
+            .findAny()
+            .orElseThrow(() -> withoutRecord(uuid.toString()));
     String name = guest.guest().name();
     Optional<String> home = homes.of(guest);
     if (home.isPresent() && !homes.isAway(guest)) {

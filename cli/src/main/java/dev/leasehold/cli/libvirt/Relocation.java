@@ -30,7 +30,15 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
   int move(String guest, Optional<String> target) throws IOException, Failure {
     host.choose(it -> it.name().equals(guest) || it.uuid().toString().equals(guest));
     if (host.guests().isEmpty()) {
-      return move(recordOf(guest), target.orElse(host.machine().name()));
+      GuestRecord record =
+          host.recordCalled(guest)
+              .orElseThrow(
+                  () ->
+                      new Failure(
+                          ExitCode.NO_INPUT,
+                          "guest %s does not run on this host, and has no record\nSee \"leasehold guests\", or run this on the guest's host."
+                              .formatted(Printable.line(guest))));
+      return move(record, target.orElse(host.machine().name()));
     }
     if (target.filter(this::isHere).isPresent()) {
       return isAlreadyOn(guest, target.get());
@@ -68,24 +76,6 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
   private int isAlreadyOn(String guest, String target) {
     host.printLine("guest %s is on %s already".formatted(guest, target));
     return ExitCode.OK.number();
-  }
-
-  private GuestRecord recordOf(String guest) throws IOException, Failure {
-    List<GuestRecord> all = host.store().isPresent() ? host.store().get().records() : List.of();
-    List<GuestRecord> found =
-        all.stream().filter(it -> it.isListed() && it.matchesName(guest)).toList();
-    if (found.isEmpty()) {
-      throw new Failure(
-          ExitCode.NO_INPUT,
-          "guest %s does not run on this host, and has no record\nSee \"leasehold guests\", or run this on the guest's host."
-              .formatted(Printable.line(guest)));
-    }
-    if (found.size() > 1) {
-      throw new UsageException(
-          "several guests are called %s; name one by its UUID: %s"
-              .formatted(Printable.line(guest), found.stream().map(GuestRecord::uuid).toList()));
-    }
-    return found.getFirst();
   }
 
   // ---- on another host ----

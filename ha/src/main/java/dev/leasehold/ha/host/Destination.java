@@ -64,7 +64,7 @@ public record Destination(Libvirt libvirt) {
     for (SnapshotList.Snapshot snapshot : list.snapshots()) {
       try {
         libvirt.redefineSnapshot(
-            guest.uuid(), DomainXml.withoutImpliedDevices(snapshot.xml()), snapshot.isCurrent());
+            guest.uuid(), DomainXml.withoutImpliedParts(snapshot.xml()), snapshot.isCurrent());
       } catch (LibvirtException e) {
         requireAnswer(e);
         causes.add(e.message());

@@ -47,7 +47,7 @@ public final class ReturnCheck {
       if (now.isEmpty()) {
         return Optional.empty();
       }
-      return HostNeeds.parse(DomainXml.withoutImpliedDevices(there.completed(now.get().hardware())))
+      return HostNeeds.parse(DomainXml.withoutImpliedParts(there.completed(now.get().hardware())))
           .flatMap(it -> hypervisor.refuses(it.hardware()))
           .filter(it -> !it.equals(FailoverObstacle.LIBVIRT_UNRESPONSIVE))
           .map(FailoverObstacle::message);

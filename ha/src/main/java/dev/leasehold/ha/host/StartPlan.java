@@ -79,7 +79,7 @@ public record StartPlan(
     List<String> leftOut =
         new ArrayList<>(new String(untrusted, StandardCharsets.UTF_8).lines().toList());
 
-    DomainXml xml = running(kept.archive()).withoutAllocations().withoutImpliedDevices();
+    DomainXml xml = running(kept.archive()).withoutAllocations().withoutImpliedParts();
     if (defined.isPresent()) {
       xml = xml.withCpuModelOf(defined.get());
       if (xml.isFirstBootOf(defined.get())) {
@@ -127,7 +127,7 @@ public record StartPlan(
   public static Optional<String> persistentIn(GuestArchive archive) throws IOException {
     return archive
         .xml(GuestArchive.DEFINED)
-        .map(it -> DomainXml.withoutImpliedDevices(new String(it, StandardCharsets.UTF_8)));
+        .map(it -> DomainXml.withoutImpliedParts(new String(it, StandardCharsets.UTF_8)));
   }
 
   private static DomainXml running(GuestArchive archive) throws IOException {

@@ -16,9 +16,6 @@ public final class Convergence {
       than 10 GiB of memory gets one minute for each GiB.
       """;
 
-  /** The beginning of the message about a migration that was given up. */
-  static final String GIVEN_UP = "it was given up";
-
   private final long limitMinutes;
   private int highest = -1;
   private long highestSince;
@@ -45,7 +42,7 @@ public final class Convergence {
   }
 
   String failure() {
-    return "%s after %d minutes without progress; try again when the guest is less busy, or shut it down"
-        .formatted(GIVEN_UP, limitMinutes);
+    return "it was given up after %d minutes without progress; try again when the guest is less busy, or shut it down"
+        .formatted(limitMinutes);
   }
 }

@@ -94,7 +94,7 @@ public final class Drain {
      * @param isCancelled is polled; the migration is aborted when it returns true
      * @return why the guest has not moved; empty if it has
      */
-    Optional<String> migrate(HostedGuest guest, String host, BooleanSupplier isCancelled)
+    Optional<MigrationFailure> migrate(HostedGuest guest, String host, BooleanSupplier isCancelled)
         throws IOException;
 
     /**
@@ -264,7 +264,7 @@ public final class Drain {
           return moveCold(guest, move);
         }
         case Migrate(String host, _, Optional<String> warning) -> {
-          Optional<String> failure =
+          Optional<MigrationFailure> failure =
               port.migrate(guest, host, () -> port.isInterrupted() || isDrained(host));
           if (failure.isEmpty()) {
             unrecorded.merge(host, unpublished, Long::sum);
@@ -272,15 +272,11 @@ public final class Drain {
           }
           failed.add(host);
           port.doubtConnection(host);
-          // A connection that loses its packets looks like a migration that does not converge.
-          mayMigrateLater |=
-              HostConnections.isBlamedBy(failure.get())
-                  || GuestMover.blamesSnapshots(failure.get())
-                  || failure.get().startsWith(Convergence.GIVEN_UP);
+          mayMigrateLater |= failure.get().isTemporary();
           causes.add(
               isDrained(host)
                   ? "host " + host + " is being drained too"
-                  : "the migration to " + host + " failed: " + failure.get());
+                  : "the migration to " + host + " failed: " + failure.get().message());
         }
       }
       if (port.guests().stream().noneMatch(it -> it.uuid().equals(guest.uuid()))) {

@@ -37,7 +37,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -154,8 +153,9 @@ public final class GuestMover {
   }
 
   /** Migrates the guest while it runs. */
-  public Optional<String> migrate(String host, BooleanSupplier isCancelled) throws IOException {
-    Optional<String> failure;
+  public Optional<MigrationFailure> migrate(String host, BooleanSupplier isCancelled)
+      throws IOException {
+    Optional<MigrationFailure> failure;
     try {
       failure = transfer(host, isCancelled);
     } finally {
@@ -168,7 +168,8 @@ public final class GuestMover {
     return failure;
   }
 
-  private Optional<String> transfer(String host, BooleanSupplier isCancelled) throws IOException {
+  private Optional<MigrationFailure> transfer(String host, BooleanSupplier isCancelled)
+      throws IOException {
     String uri = config.maintenance().uriOf(host);
     Libvirt there = ports.libvirtAt().apply(uri);
     try {
@@ -176,14 +177,14 @@ public final class GuestMover {
       keepsStandby = needsStandby(there);
       Optional<String> inactive = announce(host, there, isCancelled);
       if (inactive.isPresent()) {
-        return inactive;
+        return inactive.map(MigrationFailure::lasting);
       }
       new Destination(there).refreshPools(here.migratableXml(uuid));
       Optional<String> xml =
           isPersistent && hasOlderDefinition() ? Optional.of(definition()) : Optional.empty();
       Optional<String> unparked = parkSnapshots(host, isCancelled);
       if (unparked.isPresent()) {
-        return unparked;
+        return unparked.map(MigrationFailure::temporary);
       }
       watch(
           here.migrate(uuid, uri, isPersistent, xml, config.maintenance().optionsFor(host)),
@@ -275,7 +276,11 @@ public final class GuestMover {
     return !LibvirtFiles.names(SnapshotList.directoryOf(name)).isEmpty();
   }
 
-  /** Returns the guest's record, if its list of snapshots is parked for a matching request. */
+  /**
+   * Returns the guest's record, if its list of snapshots is parked.
+   *
+   * @param request tests the id of the parking request that the record answers
+   */
   private Optional<RecordWithArchive> parkedFor(Predicate<String> request) throws IOException {
     Optional<RecordWithArchive> kept = store.orElseThrow().kept(uuid);
     return kept.isPresent() && kept.get().archive().parking().filter(request).isPresent()
@@ -311,26 +316,19 @@ public final class GuestMover {
             .formatted(name, fault));
   }
 
-  /** Whether a migration has failed because its snapshots have changed or were not recorded. */
-  static boolean blamesSnapshots(String failure) {
-    return failure.contains(" snapshots");
-  }
-
   private Optional<String> answerOf(String host, Activation request) throws IOException {
     return offerOf(host).flatMap(it -> it.verdicts().activation(request));
   }
 
   private Optional<Offer> offerOf(String host) throws IOException {
-    return store.orElseThrow().offers().stream()
-        .filter(it -> it.host().equalsIgnoreCase(host))
-        .max(Comparator.comparing(Offer::at));
+    return store.orElseThrow().offerOf(host);
   }
 
-  /** Says why a migration has failed, in words by which {@link Drain} knows a network's fault. */
-  private String causeOf(LibvirtException error) {
+  private MigrationFailure causeOf(LibvirtException error) {
+    // A connection that loses its packets looks like a migration that does not converge.
     return convergence.isGivenUp()
-        ? convergence.failure()
-        : (error.isRefusal() ? "" : "no connection: ") + error.message();
+        ? MigrationFailure.temporary(convergence.failure())
+        : MigrationFailure.of(error);
   }
 
   private void watch(Libvirt.Migration migration, String host, BooleanSupplier isCancelled)
@@ -619,7 +617,7 @@ public final class GuestMover {
    */
   private String definition() throws IOException {
     return isPersistent && !hasOlderDefinition()
-        ? DomainXml.withoutImpliedDevices(here.persistentXml(uuid))
+        ? DomainXml.withoutImpliedParts(here.persistentXml(uuid))
         : here.migratableXml(uuid);
   }
 

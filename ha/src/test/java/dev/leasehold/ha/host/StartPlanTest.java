@@ -125,9 +125,9 @@ class StartPlanTest {
   void theSelectionOfAFirmwareIsLeftOutOnlyBesideItsResult() {
     String os =
         "<domain><os firmware='efi'><firmware/><loader secure='yes'>%s</loader></os></domain>";
-    assertThat(DomainXml.withoutImpliedDevices(os.formatted("/code.fd")))
+    assertThat(DomainXml.withoutImpliedParts(os.formatted("/code.fd")))
         .isEqualTo("<domain><os><loader secure='yes'>/code.fd</loader></os></domain>");
-    assertThat(DomainXml.withoutImpliedDevices(os.formatted(""))).isEqualTo(os.formatted(""));
+    assertThat(DomainXml.withoutImpliedParts(os.formatted(""))).isEqualTo(os.formatted(""));
   }
 
   @Test

@@ -17,6 +17,7 @@ import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.ha.record.Verdicts.StartVerdict;
 import dev.leasehold.lease.Member;
+import dev.leasehold.libvirt.client.LibvirtException;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -386,9 +387,9 @@ class DrainTest implements Drain.DrainPort {
         "Unable to resolve address 'kvm2.lan' service '49152': Name or service not known",
         "operation failed: Lost connection to destination host",
         "no connection: End of file while reading data",
-        Convergence.GIVEN_UP
+        "cannot migrate domain with 1 snapshots"
       })
-  void aMigrationThatTheNetworkMayHaveFailedLeadsToNoColdMove(String error) throws IOException {
+  void aMigrationThatMayWorkLaterLeadsToNoColdMove(String error) throws IOException {
     runs("a", 1);
     refusal = error;
     refused.addAll(List.of("a>kvm2", "a>kvm3"));
@@ -549,10 +550,11 @@ class DrainTest implements Drain.DrainPort {
   }
 
   @Override
-  public Optional<String> migrate(HostedGuest guest, String host, BooleanSupplier isCancelled) {
+  public Optional<MigrationFailure> migrate(
+      HostedGuest guest, String host, BooleanSupplier isCancelled) {
     meanwhile.run();
     if (isCancelled.getAsBoolean() || refused.contains(guest.name() + ">" + host)) {
-      return Optional.of(refusal);
+      return Optional.of(MigrationFailure.of(LibvirtException.refused(refusal)));
     }
     here.remove(guest.name());
     records.computeIfPresent(

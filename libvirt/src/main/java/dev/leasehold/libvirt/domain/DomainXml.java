@@ -100,12 +100,12 @@ public final class DomainXml {
    * watchdog of the q35 chipset with its default action, and the request to select a firmware
    * beside the path of the selected one. libvirt does the same for a migration.
    */
-  public DomainXml withoutImpliedDevices() {
+  public DomainXml withoutImpliedParts() {
     return new DomainXml(withoutImplied(root));
   }
 
-  /** Like {@link #withoutImpliedDevices()}, for the text of a definition or of a snapshot. */
-  public static String withoutImpliedDevices(String xml) {
+  /** Like {@link #withoutImpliedParts()}, for the text of a definition or of a snapshot. */
+  public static String withoutImpliedParts(String xml) {
     return XmlElement.parse(xml)
         .filter(it -> !withoutImplied(it).equals(it))
         .map(it -> withoutImplied(it).toXml())

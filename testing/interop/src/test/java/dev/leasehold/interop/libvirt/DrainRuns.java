@@ -19,6 +19,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * Drains, reboots and the retirement of a host, with two libvirt hosts and the real script of
@@ -28,6 +30,7 @@ import org.junit.jupiter.api.Test;
  */
 @NeedsRoot
 @Order(1) // This class takes long, so it begins first.
+@Execution(ExecutionMode.CONCURRENT) // Each test has a lab of its own.
 class DrainRuns {
   private static final Duration LONG = Duration.ofMinutes(2);
   private static final String CONF = "/etc/leasehold/leasehold.conf";
@@ -326,6 +329,16 @@ class DrainRuns {
     lab.destroy("a", "web");
     lab.run("start-svc", "a", "virtlockd").succeeded();
     awaitSnapshots(lab, "a", all);
+
+    // The record of the stopped guest lacks a new snapshot, so a move would leave that one behind.
+    virsh(lab, "a", "snapshot-create-as web offline");
+    await(
+        "the move is refused",
+        () ->
+            lab.leasehold("b", "migrate", "--dry-run", "web")
+                .output()
+                .contains("its record lacks"));
+    virsh(lab, "a", "snapshot-delete web offline");
     lab.startSoon("a", "web");
 
     // The command dies after the switch-over, and the destination has a stale list.
