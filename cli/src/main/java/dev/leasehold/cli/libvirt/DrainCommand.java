@@ -220,7 +220,8 @@ public final class DrainCommand extends Subcommand {
     GuestStore store = host.store().orElseThrow();
     if (!moved.isEmpty() && store.policy(host.machine().id()).drained()) {
       for (GuestRecord guest : store.records()) {
-        if (guest.isListed() && moved.contains(guest.uuid().toString())) {
+        String uuid = guest.uuid().toString();
+        if (guest.isListed() && moved.contains(uuid) && store.policy(uuid).home().isEmpty()) {
           HomeCommand.assign(host, guest, host.machine().name());
         }
       }
