@@ -109,7 +109,7 @@ class RestartsRuns {
       stopsAreCancelled(home);
       String daemon = home.ok("systemctl show -p MainPID leasehold");
       away.ok("leasehold settings restart_first web1");
-      home.until("leasehold settings | grep '^kvm1 .* web1$'");
+      home.until("leasehold settings | grep -E '^kvm1 .* web1( |$)'");
       assertThat(home.ok("systemctl show -p MainPID leasehold")).isNotEqualTo(daemon);
       home.until("leasehold status --all | grep 'exclusive.*guest web1'");
       Files.createFile(test.resolve("share").resolve("over"));
