@@ -3,10 +3,12 @@ package dev.leasehold.simulator.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Slow;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** What once broke the promise does not any more. That the old code did is shown by the mutants. */
+@Slow
 class ScenesTest {
 
   private static final int SEEDS = Integer.getInteger("leasehold.simulate.scenes", 4);
