@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.testkit.JsonReader;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Our daemon with a watchdog whose device only writes down what is done to it. */
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class DaemonWatchdogTest {
 
   private static final Path STAND_IN =

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -17,6 +18,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 /** A share that copies on write fills up, so that even the renewals of a real daemon fail. */
+@Slow
 class FullStorageTest {
   @Test
   @NeedsRoot

@@ -3,6 +3,7 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * not reset once the command has ended.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class RunWatchdogTest {
   /** The shortest with which wdmd can be used. */
   private static final int IO_TIMEOUT = 3;

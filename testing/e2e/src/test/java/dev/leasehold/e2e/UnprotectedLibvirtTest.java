@@ -3,6 +3,7 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,6 +14,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Faults of a host's libvirt that the daemon never hears of at its socket. */
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class UnprotectedLibvirtTest {
   private static final String NO_WATCHDOG = "watchdog = \"none\"";
   private static final String LOCKD = "lock_manager = \"lockd\"\n";

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.simulator.cluster.ClusterRun;
 import dev.leasehold.simulator.cluster.Fault;
+import dev.leasehold.testkit.Slow;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -15,6 +16,7 @@ import org.junit.jupiter.api.Test;
  * Simulated clusters whose guests hand their leases over as a migration does. {@code
  * -Dleasehold.simulate.handovers=10000} runs so many seeds, from {@code -Dleasehold.simulate.seed}.
  */
+@Slow
 class HandoverSeedsTest {
   private static final long FIRST = Long.getLong("leasehold.simulate.seed", 1);
   private static final long SEEDS = Long.getLong("leasehold.simulate.handovers", 15);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.sanlockcommand.SanlockCommand;
 import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.Slow;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Output, exit code and the bytes on the disk are compared after each step, but for what depends on
  * the time and for what the original leaves to chance (docs/spec/ondisk.md 11.2, 11.9).
  */
+@Slow
 class DirectActionsTest {
   private static final int FILE = 8 << 20;
   private static final int SECTOR = 512;

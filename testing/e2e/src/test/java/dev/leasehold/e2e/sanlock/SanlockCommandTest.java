@@ -4,6 +4,7 @@ package dev.leasehold.e2e.sanlock;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -16,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The original's command and ours ask one daemon, ours, and print the same. */
+@Slow
 class SanlockCommandTest {
   @TempDir Path dir;
 

@@ -3,6 +3,7 @@ package dev.leasehold.simulator.mutant;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.io.TempDir;
@@ -10,6 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** What people are told of a violation; no build without a bug has one, so mutants must. */
+@Slow
 class ShrinkTest {
 
   @TempDir Path work;
