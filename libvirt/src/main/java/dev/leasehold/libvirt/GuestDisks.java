@@ -27,12 +27,21 @@ public final class GuestDisks {
     return in(GUESTS);
   }
 
-  static List<String> in(List<Path> directories) {
+  /** Returns the paths of the disks that the guests of this host can write to. */
+  public static List<String> writableOnThisHost() {
+    return domainsIn(GUESTS).flatMap(it -> leased(it).stream()).map(DomainDisk::path).toList();
+  }
+
+  private static Stream<Domain> domainsIn(List<Path> directories) {
     return directories.stream()
         .flatMap(
             directory ->
                 LibvirtFiles.names(directory).stream()
-                    .flatMap(name -> Domain.read(directory, name).stream()))
+                    .flatMap(name -> Domain.read(directory, name).stream()));
+  }
+
+  static List<String> in(List<Path> directories) {
+    return domainsIn(directories)
         .flatMap(domain -> Stream.concat(domain.disks().stream(), domain.mirrors().stream()))
         .flatMap(disk -> Stream.of(List.of(disk.path()), disk.dataFiles(), disk.backing()))
         .flatMap(List::stream)

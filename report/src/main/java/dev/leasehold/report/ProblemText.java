@@ -162,7 +162,7 @@ public final class ProblemText {
               "THIS HOST IS RESET at %s at the latest, and nothing can stop that"
                   .formatted(time(problem, Field.UNTIL)),
               ": ",
-              "move its guests to another host");
+              "move its guests to other hosts: leasehold drain");
       case LEASE_LOST -> new Words(lost(problem) + cause + where(problem), CHECK_STORAGE);
       case LEASE_AT_RISK, RENEWAL_FAILED ->
           new Words("AT RISK: " + cause + where(problem), CHECK_STORAGE);
@@ -207,7 +207,7 @@ public final class ProblemText {
               "SPLIT BRAIN: guest %s runs on this host, but %s. Both may be writing to the disk"
                   .formatted(guest, cause),
               ": ",
-              "end one of them now (here: kill -9 %s), then check the disk"
+              "end one of them now, which discards its memory (on this host: kill -9 %s), then check the disk"
                   .formatted(problem.get(Field.PID)));
       case GUEST_LACKS_LEASE ->
           new Words(
@@ -304,8 +304,9 @@ public final class ProblemText {
       case GUEST_RECORD_DAMAGED ->
           new Words(
               file + " is refused: " + cause + ". This host does not start its guest by itself",
-              "start it by hand, or move the file out of the store; keep it, because it may have"
-                  + " the only copy of UEFI variables or TPM state");
+              "start that guest with virsh, and only on the host where it ran last, because no"
+                  + " outdated definition is recognised now. Or move the file out of the store;"
+                  + " keep it, because it may have the only copy of UEFI variables or TPM state");
       case HOST_LOSS_NOT_COVERED ->
           new Words(
               "if host %s died now, these HA guests %s not fail over: %s"

@@ -89,7 +89,9 @@ public final class KeyCommand extends Subcommand {
       names = "--force",
       description =
           "With \"retire\": do not wait for hosts that are off, have left the cluster, or publish"
-              + " no key. Such a host needs the import when it is back.")
+              + " no key. Such a host needs the import when it is back. With \"new --stolen\": also"
+              + " discard the records that may be the only copy of a definition or of firmware"
+              + " state.")
   boolean force;
 
   @Mixin final Configuration configuration = new Configuration();
@@ -109,8 +111,8 @@ public final class KeyCommand extends Subcommand {
     if (stolen && !action.equals("new")) {
       throw new UsageException("--stolen goes only with the action new");
     }
-    if (force && !action.equals("retire")) {
-      throw new UsageException("--force goes only with the action retire");
+    if (force && !stolen && !action.equals("retire")) {
+      throw new UsageException("--force goes only with the action retire, or with new --stolen");
     }
     try {
       switch (action) {
@@ -122,6 +124,9 @@ public final class KeyCommand extends Subcommand {
         }
         case "new" -> {
           if (stolen) {
+            if (!force) {
+              requireNoOnlyCopies(store());
+            }
             replaceStolen(store(), leaseStore(), terminal);
           } else {
             create(store(), leaseStore(), terminal);
@@ -324,6 +329,11 @@ public final class KeyCommand extends Subcommand {
           "this host had another key, %s; if that was the right one: leasehold key import <%s"
               .formatted(id, copy));
     }
+  }
+
+  private void requireNoOnlyCopies(GuestStore store) throws Failure, IOException {
+    Instant now = HostPorts.clock().wallTime();
+    StolenKey.requireNoOnlyCopies(store, offers -> hosts(offers, now));
   }
 
   /**

@@ -5,21 +5,29 @@ import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.OutagePreparation;
 import dev.leasehold.cluster.StoreFormat;
+import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.naming.LocalDisks;
+import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
+import dev.leasehold.console.TimedFileAccess;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.report.OutageText;
 import dev.leasehold.report.Report;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -39,7 +47,7 @@ import picocli.CommandLine.Parameters;
         All others follow within seconds, and guests keep running.
 
         forget: this host leaves its cluster, and accepts any store afterwards. It
-        must no longer share a disk with the other hosts. After the loss of a storage,
+        must have no guest with a disk that other hosts may reach. After the loss of a storage,
         use "leasehold setup --recover" instead.
         """,
     footer =
@@ -77,7 +85,38 @@ public final class StoresCommand extends Subcommand {
     return ExitCode.OK.number();
   }
 
+  /**
+   * Fails if a guest of this host has an image that is not provably local. With another store, this
+   * host could start that guest while it runs in the former cluster. A missing image may lie on a
+   * share that is not mounted.
+   */
+  static void requireOnlyLocal(List<String> images) throws Failure {
+    Optional<String> shared =
+        images.stream()
+            .filter(image -> !TimedFileAccess.call(() -> isLocalFile(image), false))
+            .findFirst();
+    if (shared.isPresent()) {
+      throw new Failure(
+          ExitCode.NO,
+          ("nothing was changed, because a guest of this host has the disk %s, which other hosts"
+               + " may use under leases that this host would no longer see\n"
+               + "Remove the definitions of such guests here, but not their storage: virsh undefine"
+               + " --keep-nvram --keep-tpm GUEST. If the whole cluster has another store now, run"
+               + " instead: %s")
+              .formatted(Printable.line(shared.get()), "leasehold setup --recover DIRECTORY"));
+    }
+  }
+
+  private static boolean isLocalFile(String image) {
+    return image.startsWith("/")
+        && Files.isRegularFile(Path.of(image))
+        && Sharing.ofFile(image) == Sharing.LOCAL;
+  }
+
   private static int forget(Terminal terminal) throws Failure {
+    LocalDisks declared = LastStart.localDisks();
+    requireOnlyLocal(
+        GuestDisks.writableOnThisHost().stream().filter(it -> !declared.isLocal(it)).toList());
     try {
       KnownStore.forgetAll(HostPorts.system());
       KnownStore.forgetAll(HostPorts.system(StateDirectory.path().resolve("run")));

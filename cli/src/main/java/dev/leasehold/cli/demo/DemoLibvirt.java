@@ -187,7 +187,7 @@ record DemoLibvirt(DemoLibvirt.Starter starter)
   }
 
   @Override
-  public Optional<FirmwareChoice> firmwareChoice(UUID guest) {
+  public Optional<FirmwareChoice> firmwareChoice(UUID guest, Instant lastStart) {
     return Optional.empty();
   }
 

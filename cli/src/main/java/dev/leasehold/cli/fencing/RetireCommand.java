@@ -262,9 +262,9 @@ public final class RetireCommand extends Subcommand {
       throw new Failure(
           ExitCode.NO,
           ("host %s is not retired, because it is the last host on which these guests have"
-               + " run:%s%n\"leasehold status\" says what a failover waits for. To keep any other"
-               + " guest, define it here (leasehold guests GUEST --xml | virsh define /dev/stdin),"
-               + " and start it once. To leave these guests down: leasehold retire %s --force")
+               + " run:%s%n\"leasehold status\" says what a failover waits for. To bring any other"
+               + " guest here: leasehold migrate GUEST. To leave these guests down: leasehold"
+               + " retire %s --force")
               .formatted(host, list, ShellWord.of(name)));
     }
   }

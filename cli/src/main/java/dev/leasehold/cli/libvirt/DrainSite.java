@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.view.OverrideEvidence;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.local.VisibleEffect;
@@ -226,6 +227,12 @@ final class DrainSite implements Drain.DrainPort {
     return found.isEmpty()
         ? Optional.empty()
         : Optional.of(GuestsCommand.one(Optional.of(guest), found));
+  }
+
+  /** Says where a recorded guest runs or may run; empty if it provably runs nowhere. */
+  Optional<String> mayRun(GuestRecord record) throws IOException, Failure {
+    return OverrideEvidence.refusal(
+        record, config.diskLeaseDir(), store.orElseThrow().offers(), machine.id(), terminal);
   }
 
   /** Prints for how long slow storage will pause the chosen guests; false if the pause is short. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -25,10 +26,17 @@ import java.util.regex.Pattern;
  *
  * @param state this host's state directory
  * @param defined gives the UUID of the guest that libvirt has under a name on this host
- * @param store is read only for a name that libvirt does not know, so the command also works
- *     without the storage and without the cluster key
+ * @param store need not be readable for a guest that libvirt knows. Without the cluster key, no
+ *     start takes firmware state from the record, so the choice discards nothing there
  */
-record FirmwareOverride(Path state, Function<String, Optional<UUID>> defined, GuestRecords store) {
+record FirmwareOverride(
+    Path state, Function<String, Optional<UUID>> defined, GuestRecords store, StopCheck check) {
+  /** Fails unless a guest provably runs nowhere. */
+  @FunctionalInterface
+  interface StopCheck {
+    void requireStopped(GuestRecord record) throws IOException, Failure;
+  }
+
   private static final Pattern UUID_TEXT =
       Pattern.compile("\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
 
@@ -39,6 +47,7 @@ record FirmwareOverride(Path state, Function<String, Optional<UUID>> defined, Gu
    */
   String choose(String guest, FirmwareChoice choice, Instant now) throws Failure {
     UUID uuid = uuidOf(guest);
+    requireStopped(uuid);
     try {
       new FirmwareChoices(state).choose(uuid, choice, now);
     } catch (IOException e) {
@@ -63,11 +72,29 @@ record FirmwareOverride(Path state, Function<String, Optional<UUID>> defined, Gu
         };
     return ("If guest %s is started on this host before %s, it starts with %sA disk that is"
             + " encrypted with a key in the TPM, as by BitLocker, may then need its recovery key."
-            + " Nothing is discarded until you start the guest.\n")
+            + " Nothing is discarded until you start the guest, and the choice ends if"
+            + " the guest runs anywhere before that.\n")
         .formatted(
             Printable.line(guest),
             ClockTime.of(now.plus(FirmwareChoices.LIFETIME), now),
             consequence);
+  }
+
+  private void requireStopped(UUID guest) throws Failure {
+    try {
+      Optional<GuestRecord> record = store.record(guest);
+      if (record.isPresent()) {
+        check.requireStopped(record.get());
+      }
+    } catch (ClusterKeyException e) {
+      // Without the key, the guest starts with this host's files whatever was chosen.
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "nothing was changed, because it is not known whether the guest runs: %s\nCheck the storage of the leases, and try again."
+              .formatted(Reason.of(e)),
+          e);
+    }
   }
 
   private UUID uuidOf(String guest) throws Failure {

@@ -6,6 +6,7 @@ import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cli.view.GuestTable;
+import dev.leasehold.cli.view.OverrideEvidence;
 import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.View;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -102,9 +103,10 @@ public final class GuestsCommand extends Subcommand {
   @Option(
       names = "--forget",
       description =
-          "Make the cluster forget the host and the disks of GUEST. Until its next start by hand,"
-              + " the guest does not fail over, and no definition of it is refused as outdated. Its"
-              + " UEFI variables and its TPM state are kept.")
+          "Make the cluster forget the host and the disks of GUEST, which must run nowhere. Until"
+              + " its next start by hand, it does not fail over, and no definition of it is refused"
+              + " as outdated, so that start may give up newer images. Its UEFI variables and its"
+              + " TPM state are kept.")
   boolean forget;
 
   @Option(
@@ -113,7 +115,8 @@ public final class GuestsCommand extends Subcommand {
       description =
           "Let the next start of GUEST on this host, within an hour, use UEFI variables and TPM"
               + " state that may not be the newest: \"recorded\" for those in its record, \"local\""
-              + " for this host's own. That start discards any newer state.")
+              + " for this host's own. That start discards any newer state. GUEST must run"
+              + " nowhere.")
   Optional<FirmwareChoice> firmware = Optional.empty();
 
   @Option(names = "--xml", description = "Print the newest definition of GUEST, for virsh define.")
@@ -137,7 +140,7 @@ public final class GuestsCommand extends Subcommand {
     Bounds.check("--pause", pause, 0, MAX_PAUSE);
     LeaseholdConfig config = Configuration.read(Optional.empty()).config();
     if (firmware.isPresent()) {
-      terminal.print(chooseFirmware(config));
+      terminal.print(chooseFirmware(config, terminal));
       return ExitCode.OK.number();
     }
     try {
@@ -163,16 +166,67 @@ public final class GuestsCommand extends Subcommand {
     return ExitCode.OK.number();
   }
 
-  private String chooseFirmware(LeaseholdConfig config) throws Failure {
+  private String chooseFirmware(LeaseholdConfig config, Terminal terminal) throws Failure {
     String guest = guestName.orElseThrow(() -> new UsageException(MISSING));
     if (!OwnDirectory.isRoot()) {
       throw new Failure(
           ExitCode.NO_PERMISSION,
           "only root can choose the firmware state of a guest\nRun this with sudo.");
     }
+    GuestStore store = WritableGuests.of(config);
     return new FirmwareOverride(
-            StateDirectory.path(), GuestsCommand::uuidInLibvirt, WritableGuests.of(config))
+            StateDirectory.path(),
+            GuestsCommand::uuidInLibvirt,
+            store,
+            record -> requireStopped(record, store, config, terminal))
         .choose(guest, firmware.orElseThrow(), HostPorts.clock().wallTime());
+  }
+
+  private static void requireStopped(
+      GuestRecord record, GuestStore store, LeaseholdConfig config, Terminal terminal)
+      throws IOException, Failure {
+    Optional<String> refusal =
+        OverrideEvidence.refusal(
+            record, config.diskLeaseDir(), store.offers(), machineId(config), terminal);
+    if (refusal.isPresent()) {
+      throw new Failure(
+          ExitCode.LEASE_BUSY,
+          "nothing was changed for guest %s, because %s"
+              .formatted(Printable.line(record.guest().name()), Printable.line(refusal.get())));
+    }
+  }
+
+  private static String machineId(LeaseholdConfig config) throws IOException {
+    return ThisMachine.of(StateDirectory.path(), config, HostPorts.system().networkCards()).id();
+  }
+
+  /** Forgets a guest that runs nowhere, and returns a message that says what that gives up. */
+  private static String forget(
+      GuestRecord guest, GuestStore store, LeaseholdConfig config, Terminal terminal)
+      throws IOException, Failure {
+    requireStopped(guest, store, config, terminal);
+    String name = Printable.line(guest.guest().name());
+    Optional<GuestStore.RecordWithArchive> kept = store.kept(guest.uuid());
+    GuestRecord newest = kept.map(GuestStore.RecordWithArchive::record).orElse(guest);
+    if (!newest.isSameRun(guest)) {
+      throw new Failure(
+          ExitCode.LEASE_BUSY,
+          "nothing was changed for guest %s, because it has just been started on host %s\nSee \"leasehold guests\"."
+              .formatted(name, Printable.line(newest.run().host())));
+    }
+    // The archive stays, because it may have the only copy of the guest's TPM state.
+    store.keep(
+        newest.forgotten(),
+        kept.map(GuestStore.RecordWithArchive::archive).orElse(GuestArchive.EMPTY));
+    VisibleEffect.await(config.diskLeaseDir(), terminal);
+    List<String> disks = guest.guest().disks();
+    String lastDisks =
+        disks.isEmpty()
+            ? ""
+            : "It last used %s. A definition with other images is no longer refused, on any host, and its start gives up the data that only these have.\n"
+                .formatted(Printable.line(String.join(", ", disks)));
+    return "guest %s is forgotten: no host starts it until you have started it by hand. Its UEFI variables and TPM state, if it has any, are kept.\n%s"
+        .formatted(name, lastDisks);
   }
 
   /** The UUID of the guest that runs or is defined under a name on this host. */
@@ -252,10 +306,7 @@ public final class GuestsCommand extends Subcommand {
     if (pause.isPresent()) {
       Instant until = now.plus(pause.get());
       store.change(
-          name.isPresent()
-              ? one(name, guests).uuid().toString()
-              : ThisMachine.of(StateDirectory.path(), config, HostPorts.system().networkCards())
-                  .id(),
+          name.isPresent() ? one(name, guests).uuid().toString() : machineId(config),
           // To end a pause, set its end to 1970, which is in the past by the clock of every host.
           policy -> policy.withPause(until.equals(now) ? Instant.EPOCH : until));
       String whose =
@@ -265,18 +316,7 @@ public final class GuestsCommand extends Subcommand {
       VisibleEffect.await(config.diskLeaseDir(), terminal);
       terminal.print("failover " + whose + " is " + how + "\n");
     } else if (forget) {
-      // The archive stays, because it may have the only copy of the guest's TPM state.
-      GuestRecord guest = one(name, guests);
-      Optional<GuestStore.RecordWithArchive> kept = store.kept(guest.uuid());
-      store.keep(
-          kept.map(GuestStore.RecordWithArchive::record).orElse(guest).forgotten(),
-          kept.map(GuestStore.RecordWithArchive::archive).orElse(GuestArchive.EMPTY));
-      VisibleEffect.await(config.diskLeaseDir(), terminal);
-      terminal.print(
-          "guest "
-              + Printable.line(name.orElseThrow())
-              + " is forgotten: no host starts it until you have started it by hand. Its UEFI"
-              + " variables and TPM state, if it has any, are kept\n");
+      terminal.print(forget(one(name, guests), store, config, terminal));
     } else if (xml) {
       terminal.print(
           newestXml(

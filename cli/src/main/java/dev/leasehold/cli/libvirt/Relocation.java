@@ -106,7 +106,8 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
             StateDirectory.path(),
             host.store().orElseThrow(),
             new DaemonEvidence(host));
-    Optional<String> obstacle = mover.obstacle(record);
+    Optional<String> mayRun = host.mayRun(record);
+    Optional<String> obstacle = mayRun.isPresent() ? mayRun : mover.obstacle(record);
     if (obstacle.isPresent()) {
       host.printLine(
           "guest %s stays on %s: %s".formatted(name, record.run().host(), obstacle.get()));
@@ -134,13 +135,6 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
       return host.daemon().report().stream()
           .flatMap(it -> it.guests().stream())
           .anyMatch(it -> it.uuid().equals(Optional.of(guest)) && down.contains(it.state()));
-    }
-
-    @Override
-    public boolean isReleased(long hostId) throws IOException {
-      return Optional.ofNullable(host.daemon().hosts().get(hostId))
-          .filter(it -> it.timestamp() == 0)
-          .isPresent();
     }
 
     @Override

@@ -69,7 +69,7 @@ final class NewerImage {
                 + " guest has switched to %s, which is based on that, on host %s since %s")
             .formatted(guest, Printable.line(older), image, host, since),
         ("do not start it with this definition, which would destroy the newer data: put %s into the"
-                + " definition first (virsh edit %s)")
+                + " definition first, with its format and without a <backingStore> (virsh edit %s)")
             .formatted(image, ShellWord.of(guest)));
   }
 }

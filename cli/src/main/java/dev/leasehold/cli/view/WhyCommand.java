@@ -16,6 +16,7 @@ import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.ha.control.StartAdvice;
 import dev.leasehold.ha.host.GuestFiles;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.linux.ImageProbe;
@@ -489,7 +490,7 @@ public final class WhyCommand extends Subcommand {
       case PAUSED ->
           WhyAnswer.warning(
               guest + " is paused since " + since,
-              HostStanding.resume(true, Printable.line(subject.operand())));
+              HostStanding.endPaused(Printable.line(subject.operand())));
       case ENDED -> WhyAnswer.warning(guest + " was stopped at " + since, start(subject, view));
     };
   }
@@ -510,11 +511,8 @@ public final class WhyCommand extends Subcommand {
     if (isDefined) {
       return "start it: virsh start " + name;
     }
-    String elsewhere = "start it on a host where it is defined";
     return isRecorded
-        ? elsewhere
-            + ", or define it here: leasehold guests %s --xml | virsh define /dev/stdin"
-                .formatted(name)
-        : elsewhere;
+        ? StartAdvice.byFetching(Printable.line(guest))
+        : "start it on a host where it is defined";
   }
 }

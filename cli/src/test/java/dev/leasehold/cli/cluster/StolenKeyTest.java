@@ -3,9 +3,12 @@ package dev.leasehold.cli.cluster;
 
 import static dev.leasehold.cli.SampleGuests.NOW;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cli.SampleGuests;
 import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.ha.record.FirmwareKind;
+import dev.leasehold.ha.record.FirmwareVersion;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
@@ -13,6 +16,7 @@ import dev.leasehold.ha.record.Policy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
@@ -66,6 +70,23 @@ class StolenKeyTest {
 
     assertThat(kvm2.records()).isEmpty();
     assertThat(kvm2.policies()).isEqualTo(Map.of(WEB.uuid().toString(), HA_OFF, "m1", MAINTENANCE));
+  }
+
+  @Test
+  void noRecordIsDiscardedUnaskedIfItMayBeTheOnlyCopy() throws Exception {
+    StolenKey.Hosts alive = _ -> List.of(new HostKeys("kvm1", List.of(), true, Optional.empty()));
+    StolenKey.requireNoOnlyCopies(kvm1, alive);
+
+    assertThatThrownBy(() -> StolenKey.requireNoOnlyCopies(kvm1, _ -> List.of()))
+        .hasMessageContainingAll("definition of guest web, whose host kvm1", "--stolen --force");
+    assertThatThrownBy(
+            () -> StolenKey.requireNoOnlyCopies(SampleGuests.store(home, "keyless"), alive))
+        .hasMessageContaining("cannot read the records");
+
+    FirmwareVersion tpm = DB.firmwareVersion().savedAfterEnd(Map.of(FirmwareKind.TPM_STATE, NOW));
+    kvm1.keep(DB.with(tpm).ended(GuestRecord.End.ON_PURPOSE), GuestArchive.EMPTY);
+    assertThatThrownBy(() -> StolenKey.requireNoOnlyCopies(kvm1, alive))
+        .hasMessageContaining("TPM state of the stopped guest db");
   }
 
   @Test

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cli.SampleGuests;
 import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.ha.control.FirmwareChoice;
 import dev.leasehold.ha.record.GuestArchive;
@@ -32,7 +33,23 @@ class FirmwareOverrideTest {
   }
 
   private FirmwareOverride on(String host, Optional<UUID> defined) {
-    return new FirmwareOverride(home, _ -> defined, SampleGuests.store(home, host));
+    return new FirmwareOverride(home, _ -> defined, SampleGuests.store(home, host), _ -> {});
+  }
+
+  @Test
+  void nothingIsChosenForAGuestThatMayRun() {
+    FirmwareOverride override =
+        new FirmwareOverride(
+            home,
+            _ -> Optional.empty(),
+            SampleGuests.store(home, "kvm1"),
+            _ -> {
+              throw new Failure(ExitCode.LEASE_BUSY, "it runs");
+            });
+
+    assertThatThrownBy(() -> override.choose("web", FirmwareChoice.LOCAL, NOW))
+        .hasMessage("it runs");
+    assertThat(choiceOf(RECORDED.uuid())).doesNotExist();
   }
 
   private Path choiceOf(UUID guest) {

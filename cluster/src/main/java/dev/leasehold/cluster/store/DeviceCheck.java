@@ -98,7 +98,7 @@ record DeviceCheck(DeviceStore device) {
         return Optional.of(
             Topic.LEASES.warning(
                 "a lease cannot be used, and blocks the start of its disk's guest: " + e.detail(),
-                "check the storage; if it is healthy, and no host uses the lease: sanlock direct init -r %s:%s:%s:%s -n %s -Z %s -A 1M"
+                "check the storage; if it is healthy, make sure on every host that nothing uses that disk, because this frees the lease of a running guest, too: sanlock direct init -r %s:%s:%s:%s -n %s -Z %s -A 1M"
                     .formatted(
                         lockspace,
                         name,

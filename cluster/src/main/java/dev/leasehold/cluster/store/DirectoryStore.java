@@ -20,6 +20,7 @@ import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.OpenDirectory.DirectoryEntry;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.NewFile;
 import dev.leasehold.storage.Reason;
@@ -449,6 +450,7 @@ final class DirectoryStore extends LeaseStore {
 
   @Override
   public String replacement() {
-    return "remove the file and all leases, and they are created again";
+    return "rename that file, and run on each host: leasehold setup --recover "
+        + ShellWord.of(path());
   }
 }

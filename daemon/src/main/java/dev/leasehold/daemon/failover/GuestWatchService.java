@@ -20,6 +20,7 @@ import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.Virsh;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Report;
@@ -50,6 +51,7 @@ public final class GuestWatchService implements Service, LeaseListener {
   private static final Duration AFTER_OUTAGE = Duration.ofMinutes(3);
 
   private final DaemonContext context;
+  private final String hostName;
   private final BiPredicate<UUID, String> failsOver;
   private final Libvirt libvirt;
   private final GuestWatch watch;
@@ -67,6 +69,7 @@ public final class GuestWatchService implements Service, LeaseListener {
   GuestWatchService(
       DaemonContext context, LeaseholdConfig config, BiPredicate<UUID, String> failsOver) {
     this.context = context;
+    this.hostName = config.hostName().orElseGet(HostName::current);
     this.failsOver = failsOver;
     this.woken = context.tasks().newSignal();
     this.libvirt =
@@ -150,7 +153,7 @@ public final class GuestWatchService implements Service, LeaseListener {
         .problem()
         .with(Field.GUEST, guest.name())
         .with(Field.HALT, cause.text())
-        .because(cause.message(guest.name(), failsOver.test(guest.uuid(), guest.name())));
+        .because(cause.message(guest.name(), hostName, failsOver.test(guest.uuid(), guest.name())));
   }
 
   @Override

@@ -200,11 +200,12 @@ record FirmwareRules(
           false);
     }
     if (!last.isFinal() && mayBeRecorded && !isChosen && !last.machine().equals(host.machine())) {
-      return refusal(
-          copy,
-          "host %s has its newest %s, and has not recorded that yet; try again, or start it there"
-              .formatted(last.host(), what),
-          true);
+      // No override is offered, because a live host has the state that it would discard.
+      return Optional.of(
+          new Refusal(
+              "guest %s is not started, because host %s has its newest %s, and has not recorded that yet; try again, or start it there"
+                  .formatted(guest, last.host(), what),
+              true));
     }
     return switch (copy.recorded()) {
       case PRESENT, UNUSED -> Optional.empty();
@@ -241,13 +242,14 @@ record FirmwareRules(
     String command = "leasehold guests %s --firmware ".formatted(ShellWord.of(guest));
     String recorded =
         copy.recorded() == FirmwareFiles.Recorded.PRESENT
-            ? " To start it here with the older state in its record, first run: "
+            ? " To discard the newest state, and start it here with the older state in its record,"
+                + " first run: "
                 + command
                 + "recorded."
             : "";
     return Optional.of(
         new Refusal(
-            "guest %s is not started, because %s.%s To start it with what this host has, which may be older or empty, first run: %slocal"
+            "guest %s is not started, because %s.%s To discard all other state, and start it with what this host has, which may be older or empty, first run: %slocal"
                 .formatted(guest, cause, recorded, command),
             mayPass));
   }

@@ -872,7 +872,9 @@ final class GuestController {
   private String describeLocation(GuestRecord record) {
     Run run = record.run();
     if (record.isForgotten()) {
-      return "it was forgotten with --forget; start it by hand";
+      return "it was forgotten with --forget; to start it with the definition on this host: virsh"
+          + " start "
+          + ShellWord.of(record.guest().name());
     }
     return run.machine().equals(ports.settings().machine())
         ? "another host has had one of its disks since; see \"leasehold why\""

@@ -31,7 +31,6 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
-import dev.leasehold.ha.record.GuestRecord.Traits;
 import dev.leasehold.libvirt.client.Halt;
 import java.time.Duration;
 import java.time.Instant;
@@ -222,7 +221,7 @@ final class GuestMachine {
           ? decision.withAction(Action.FENCE)
           : decision;
     }
-    return endedWithoutHa(record);
+    return endedWithoutHa(record, liveness);
   }
 
   /** Returns the last decision without its action. */
@@ -298,7 +297,7 @@ final class GuestMachine {
       return Decision.of(
           halt.get() == Halt.PANIC ? FAILED : PAUSED,
           HALTED,
-          halt.get().message(record.guest().name(), hasHa(record)));
+          halt.get().message(record.guest().name(), record.run().host(), hasHa(record)));
     }
     if (!record.run().paused()) {
       return Decision.of(RUNNING, PLAIN);
@@ -322,7 +321,7 @@ final class GuestMachine {
   }
 
   /** The guest has crashed, or has ended with its host, and was not to be restarted then. */
-  private Decision endedWithoutHa(GuestRecord record) {
+  private Decision endedWithoutHa(GuestRecord record, Liveness liveness) {
     if (record.run().end().isMaintenance()) {
       return Decision.of(STOPPED, PLAIN);
     }
@@ -334,24 +333,7 @@ final class GuestMachine {
         FAILED,
         record.run().end() == End.CRASHED ? CRASHED_WITHOUT_HA : LOST_WITHOUT_HA,
         hasHa(record) ? when : "",
-        remedy(record));
-  }
-
-  /**
-   * Returns the advice for a guest that stays down. A start by hand is not checked, so it must not
-   * be advised on a host that lacks the guest's data.
-   */
-  private static String remedy(GuestRecord record) {
-    Traits guest = record.guest();
-    if (guest.unfit().isPresent()) {
-      return guest.unfit().get().message()
-          + ", so make sure that its definition names the images with its newest data before you"
-          + " start it by hand";
-    }
-    return guest.bound().isEmpty()
-        ? "start it by hand"
-        : "it has %s, so start it by hand only on host %s"
-            .formatted(guest.bound(), record.run().host());
+        StartAdvice.of(record, liveness));
   }
 
   /** Returns when the leases of a guest on an unresponsive host expire. */

@@ -162,6 +162,12 @@ public interface GuestProcess {
   /** Says why the process must not start, if it names older images than the recorded run had. */
   Optional<String> olderDisks(GuestRecord record);
 
+  /**
+   * Says why the process must not start, if it reaches a disk of the recorded run by another path.
+   * That path has another lease, which the recorded run does not hold.
+   */
+  Optional<String> diskUnderAnotherPath(GuestRecord record);
+
   /** Returns the files of the process's firmware state, as they relate to the guest's record. */
   FirmwareFiles firmware(Optional<RecordWithArchive> recorded) throws IOException;
 

@@ -56,26 +56,27 @@ public enum GuestReason {
   START_FAILED("it cannot be started on host %s: %s"),
   HOST_DRAINED("this host is drained; to let it take guests: leasehold drain --end"),
   FAILOVER_PAUSED("its failover is paused until %s"),
-  RECORD_UNFIT(
-      "%s; make sure that its definition names the images with its newest data, and start it by"
-          + " hand"),
+  RECORD_UNFIT("%s; " + StartAdvice.CHOOSE_IMAGES),
   DISKS_CHANGING(
       "it was lost while its disks were changing (a snapshot, a block job or a hot plug), or"
-          + " somebody has used one of them since; its images were %s. Make sure that its"
-          + " definition names the images with its newest data, and start it by hand"),
+          + " somebody has used one of them since; its images were %s; "
+          + StartAdvice.CHOOSE_IMAGES),
+
+  /** The details are the guest's name and its {@link StartAdvice}. */
   DISKS_USED(
       "a command or another guest may have written to its disks since, or their lease files were"
-          + " removed; start it by hand if its disks are sound, or else end this alarm: leasehold"
-          + " guests %s --forget"),
+          + " removed. To leave it down, run: leasehold ha %s off. Otherwise check its disks; %s"),
+
+  /** The details are those of {@link #DISKS_USED}. */
   LOST_UNRECORDED(
       "it was migrating to another host or starting there, and has ended before that host had"
-          + " recorded it; make sure that it runs nowhere and start it by hand, or else end this"
-          + " alarm: leasehold guests %s --forget"),
+          + " recorded it. To leave it down, run: leasehold ha %s off. Otherwise power off"
+          + " each dead host that has no watchdog; %s"),
   BOUND("it has %s, which stays with host %s; bring that host back"),
   NOT_FENCED("host %s has no watchdog. Once its power is off, run: leasehold fenced %s"),
-  REPLACED_NOT_FENCED(
-      "host %s has no watchdog, so the guest may still run there; if that host is off, or has"
-          + " booted since, start the guest by hand"),
+
+  /** The detail is the {@link StartAdvice}, which begins with the missing watchdog. */
+  REPLACED_NOT_FENCED("%s"),
   TOO_OFTEN(
       "it was restarted %s times within an hour, and may be what crashes its hosts; check the guest"
           + " before %s, when it is tried again"),

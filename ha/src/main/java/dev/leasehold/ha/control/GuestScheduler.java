@@ -14,7 +14,6 @@ import dev.leasehold.ha.record.Policy;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.leases.Guest;
-import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -362,9 +361,8 @@ public final class GuestScheduler {
         .findFirst()
         .map(
             it ->
-                "guest %s on host %s may still hold it. That host puts the file back within a minute. If the guest does not run there: leasehold guests %s --forget"
-                    .formatted(
-                        it.guest().name(), it.run().host(), ShellWord.of(it.guest().name())));
+                "guest %s on host %s may still hold it. That host puts the file back within a minute. If that host is powered off, run: leasehold fenced %s"
+                    .formatted(it.guest().name(), it.run().host(), RestartRules.hostOperand(it)));
   }
 
   /** Notes that this host may soon stop the guests of a store that is in an outage. */

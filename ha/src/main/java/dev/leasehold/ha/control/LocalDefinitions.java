@@ -8,6 +8,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Namesake;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -87,8 +88,12 @@ public interface LocalDefinitions {
     void close();
   }
 
-  /** Returns what an administrator has chosen for the next start of a guest on this host. */
-  Optional<FirmwareChoice> firmwareChoice(UUID guest);
+  /**
+   * Returns what an administrator has chosen for the next start of a guest on this host.
+   *
+   * @param lastStart when the guest last began to run, on any host. An earlier choice is void
+   */
+  Optional<FirmwareChoice> firmwareChoice(UUID guest, Instant lastStart);
 
   /** Forgets that choice, because the guest has started. */
   void forgetFirmwareChoice(UUID guest);

@@ -165,7 +165,11 @@ final class RestartRules {
   }
 
   private Decision lostUnrecorded() {
-    return blocked(LOST_UNRECORDED, ShellWord.of(record.guest().name()));
+    return blocked(LOST_UNRECORDED, ShellWord.of(record.guest().name()), startAdvice());
+  }
+
+  private String startAdvice() {
+    return StartAdvice.of(record, liveness());
   }
 
   /**
@@ -401,7 +405,7 @@ final class RestartRules {
       return Optional.of(lostUnrecorded());
     }
     if (found.leases().untouched().isEmpty()) {
-      return Optional.of(blocked(DISKS_USED, ShellWord.of(record.guest().name())));
+      return Optional.of(blocked(DISKS_USED, ShellWord.of(record.guest().name()), startAdvice()));
     }
     if (host.obstacle().isPresent()) {
       return Optional.of(blocked(HOST_UNFIT, here, host.obstacle().get().message()));
@@ -459,7 +463,7 @@ final class RestartRules {
   private Decision notFenced() {
     String other = record.run().host();
     if (liveness() == Liveness.REPLACED) {
-      return blocked(REPLACED_NOT_FENCED, other);
+      return blocked(REPLACED_NOT_FENCED, startAdvice());
     }
     return Decision.of(WAITING_FOR_FENCING, NOT_FENCED, other, hostOperand(record))
         .during(downtime.blockedAt(host.nanos(), REPORT_DELAY));

@@ -238,7 +238,9 @@ final class RunRecorder {
       String name = original.get().guest().name();
       String cause =
           ("it has the UUID of guest %s on host %s, but other disks, so it has no HA; give it a"
-                  + " UUID of its own, or, if it replaces that guest: leasehold guests %s --forget")
+                  + " UUID of its own. If it is to replace that guest, whose definition and disks"
+                  + " the cluster then forgets, shut that guest down and run: leasehold guests %s"
+                  + " --forget")
               .formatted(name, original.get().run().host(), guest.uuid());
       RecordProblem problem = new RecordProblem(RecordProblem.Kind.COPY, guest.name(), cause);
       fault = Optional.of(problem);

@@ -146,6 +146,10 @@ public final class StartGate {
     boolean isCopy;
     try {
       last = lastRecord(guest, process);
+      Optional<String> alias = last.flatMap(process::diskUnderAnotherPath);
+      if (alias.isPresent()) {
+        throw LeaseFailure.unavailable(alias.get());
+      }
       // A guest of the same name is compared first, because its definition may just be outdated.
       isCopy =
           last.filter(it -> !it.guest().name().equals(guest.name())).isPresent()
@@ -256,17 +260,22 @@ public final class StartGate {
         // starts() has already warned that the record cannot be read.
       } catch (IOException e) {
         throw LeaseFailure.unavailable(
-            ("guest %s does not get its newest UEFI variables or TPM state: %s; fix that, or start"
-                 + " it with what this host has, which may be older or empty: leasehold guests %s"
-                 + " --firmware local")
+            ("guest %s does not get its newest UEFI variables or TPM state: %s; fix that. To"
+                 + " discard that state, and start it with what this host has, which may be older"
+                 + " or empty, first run: leasehold guests %s --firmware local")
                 .formatted(guest.name(), Reason.of(e), ShellWord.of(guest.name())));
       }
     }
   }
 
   private void installFirmware(Guest guest, GuestProcess process) throws IOException, LeaseFailure {
-    Optional<FirmwareChoice> choice = ports.definitions().firmwareChoice(guest.uuid());
     Optional<LastWriter> writer = ledger.lastWriter(ports.leasesOf(guest.pid()));
+    // Nobody has chosen to discard the state of a run that began after the choice.
+    Optional<FirmwareChoice> choice =
+        ports
+            .definitions()
+            .firmwareChoice(guest.uuid(), writer.map(LastWriter::since).orElse(Instant.EPOCH))
+            .filter(_ -> !isUnattended());
     if (choice.equals(Optional.of(FirmwareChoice.LOCAL))) {
       ports.warn(
           "guest %s starts with this host's UEFI variables and TPM state, as an administrator has chosen"

@@ -16,7 +16,6 @@ import dev.leasehold.ha.record.RunId;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.domain.Hardware;
 import dev.leasehold.ondisk.LastWriter;
-import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
@@ -370,7 +369,7 @@ final class StopRecorder {
   private void report(GuestRecord record, GuestNote.Cause cause) {
     String name = record.guest().name();
     String host = ports.settings().name();
-    String start = "start it: virsh start " + ShellWord.of(name);
+    String start = StartAdvice.afterEnd(record);
     if (cause == GuestNote.Cause.CRASHED) {
       String outcome =
           record.guest().wanted()

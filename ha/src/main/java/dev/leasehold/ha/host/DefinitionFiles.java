@@ -230,8 +230,8 @@ public final class DefinitionFiles implements LocalDefinitions {
   }
 
   @Override
-  public Optional<FirmwareChoice> firmwareChoice(UUID guest) {
-    return choices.of(guest, clock.wallTime());
+  public Optional<FirmwareChoice> firmwareChoice(UUID guest, Instant lastStart) {
+    return choices.of(guest, lastStart, clock.wallTime());
   }
 
   @Override

@@ -92,14 +92,12 @@ public record DiskSuccession(GuestRecord record) {
         ? Optional.empty()
         : Optional.of(
             ("the definition of guest %s on this host is OLDER than its data: on host %s the guest"
-                    + " last used %s, which this definition lacks; to get the newer definition:"
-                    + " leasehold guests %4$s --xml | virsh define /dev/stdin; or, to keep this"
-                    + " definition: leasehold guests %4$s --forget")
+                    + " last used %s, which this definition lacks; %s")
                 .formatted(
                     name,
                     record.run().host(),
                     String.join(", ", newer),
-                    ShellWord.of(record.guest().name())));
+                    record.outdatedAdvice("all data that only those images have")));
   }
 
   /** The disks that a definition alone writes to, under the names that the record has for them. */
@@ -119,8 +117,10 @@ public record DiskSuccession(GuestRecord record) {
             : "To start it,";
     return ("the last thing known of guest %s is an unfinished snapshot, block job or attach on"
             + " host %s: it had %s, and was given %s. The new image has the guest's data only"
-            + " if that operation was completed. %s put the right images into its definition"
-            + " (virsh edit), and run: leasehold guests %s --forget")
+            + " if that operation was completed. %s find the images with its newest data, as"
+            + " guest_down in troubleshooting.md explains, and put them into its definition. To"
+            + " give up the data that only the other images have, then run: leasehold guests %s"
+            + " --forget")
         .formatted(
             name,
             record.run().host(),

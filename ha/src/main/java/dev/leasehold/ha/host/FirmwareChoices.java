@@ -39,12 +39,17 @@ public final class FirmwareChoices {
   }
 
   /**
-   * Returns the choice for a guest; empty if there is none, or it has expired or cannot be read.
+   * Returns the choice for a guest; empty if there is none, if it has expired or cannot be read, or
+   * if it was made before the guest's last start.
    */
-  Optional<FirmwareChoice> of(UUID guest, Instant now) {
+  Optional<FirmwareChoice> of(UUID guest, Instant lastStart, Instant now) {
     try {
       Optional<Fields> fields = records.read(guest.toString(), KIND);
-      return fields.isPresent() && now.isBefore(fields.get().get("until", StoredTime::parse))
+      if (fields.isEmpty()) {
+        return Optional.empty();
+      }
+      Instant until = fields.get().get("until", StoredTime::parse);
+      return now.isBefore(until) && !until.minus(LIFETIME).isBefore(lastStart)
           ? Optional.of(fields.get().get("choice", FirmwareChoice::valueOf))
           : Optional.empty();
     } catch (IOException e) {

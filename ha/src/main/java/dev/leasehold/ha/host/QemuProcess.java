@@ -279,6 +279,11 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
   }
 
   @Override
+  public Optional<String> diskUnderAnotherPath(GuestRecord record) {
+    return new DiskAliases(record, leaseDirectory()).refusal(files.name(), files.domain());
+  }
+
+  @Override
   public FirmwareFiles firmware(Optional<RecordWithArchive> recorded) throws IOException {
     return new FirmwareState(files.domain(), recorded, leaseDirectory(), log);
   }

@@ -50,14 +50,14 @@ public record StoppedGuestMover(
     /** Whether the guest's controller has it in a state in which no host restarts it. */
     boolean isStoppedOrFailed(UUID guest) throws IOException;
 
-    /** Whether the last owner of a host id has released it. */
-    boolean isReleased(long hostId) throws IOException;
-
     /** Returns the offers of the hosts that are alive. */
     List<Offer> liveOffers() throws IOException;
   }
 
-  /** Says why the guest must stay on its host; empty if it may move. Changes nothing. */
+  /**
+   * Says why the guest must stay on its host; empty if it may move, provided that it also passes
+   * the {@link OverrideCheck}. Changes nothing.
+   */
   public Optional<String> obstacle(GuestRecord record) throws IOException {
     Optional<String> xml = StartPlan.persistentIn(unchanged(record).archive());
     Optional<String> obstacle = notStoppedReason(record).or(() -> obstacleHere(record, xml));
@@ -98,16 +98,6 @@ public record StoppedGuestMover(
             || (record.starter().isEmpty()
                 && record.run().halt().isEmpty()
                 && evidence.isStoppedOrFailed(record.uuid()));
-    if (isDown
-        && Set.of(End.NONE, End.STORE_LOST).contains(record.run().end())
-        && !record.run().watchdog()
-        && !record.tried()
-        && !hasEnded(record.run())) {
-      return Optional.of(
-          "that host has no watchdog, so the guest may still run there. Once its power is off:"
-              + " leasehold retire --force "
-              + ShellWord.of(record.run().host()));
-    }
     if (!isDown) {
       return Optional.of("it may still run, or is about to be restarted; see \"leasehold guests\"");
     }
@@ -139,12 +129,6 @@ public record StoppedGuestMover(
     return evidence.liveOffers().stream()
         .filter(it -> it.machine().equals(run.machine()))
         .findFirst();
-  }
-
-  /** Whether the host of a lost run has released its host id, or has joined anew. */
-  private boolean hasEnded(GuestRecord.Run run) throws IOException {
-    return liveOfferOf(run).filter(it -> !it.member().equals(run.member())).isPresent()
-        || evidence.isReleased(run.member().hostId());
   }
 
   private Optional<String> obstacleHere(GuestRecord record, Optional<String> xml) {

@@ -568,10 +568,25 @@ public record GuestRecord(
         .flatMap(it -> newest.hardware().differenceFrom(it.hardware()))
         .map(
             difference ->
-                ("the definition of guest %s on this host is OLDER than the cluster's: the guest"
-                     + " last ran on host %s, and now %s; to get the newer definition: leasehold"
-                     + " guests %4$s --xml | virsh define /dev/stdin; or, to keep this definition:"
-                     + " leasehold guests %4$s --forget")
-                    .formatted(local.name(), run.host(), difference, ShellWord.of(guest.name())));
+                "the definition of guest %s on this host is OLDER than the cluster's: the guest last ran on host %s, and now %s; %s"
+                    .formatted(
+                        local.name(), run.host(), difference, outdatedAdvice("that hardware")));
+  }
+
+  /**
+   * Returns what to do about a definition that is older than this record. Keeping that definition
+   * is offered only if the run has ended.
+   *
+   * @param lacking names what the guest loses if it starts with that definition
+   */
+  public String outdatedAdvice(String lacking) {
+    String command = "leasehold guests " + ShellWord.of(guest.name());
+    String replace =
+        "to replace this definition with the newer one: %s --xml | virsh define /dev/stdin"
+            .formatted(command);
+    return run.end() == End.NONE
+        ? "the guest may still run there; " + replace
+        : "%s; or, to keep this definition and give up %s: %s --forget"
+            .formatted(replace, lacking, command);
   }
 }

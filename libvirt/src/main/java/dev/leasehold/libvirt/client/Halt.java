@@ -31,22 +31,25 @@ public enum Halt {
    * Returns the cause and what to do about it, in words for people.
    *
    * @param guest the name of the guest
+   * @param host the name of the guest's host. On another host, {@code virsh} would act on a stale
+   *     copy of the guest, if that host has one
    * @param hasHa whether the guest has high availability
    */
-  public String message(String guest, boolean hasHa) {
+  public String message(String guest, String host, boolean hasHa) {
     String name = ShellWord.of(guest);
+    String run = "run on host " + host + ": ";
+    String resume = run + "virsh resume " + name;
     return switch (this) {
       case NO_SPACE ->
           "the storage of one of its disks is full; free some space, and "
-              + (hasHa ? "the guest is resumed within a minute" : "run: virsh resume " + name);
-      case IO_ERROR ->
-          "one of its disks has an I/O error; repair the storage, and run: virsh resume " + name;
+              + (hasHa ? "the guest is resumed within a minute" : resume);
+      case IO_ERROR -> "one of its disks has an I/O error; repair the storage, and " + resume;
       case WATCHDOG ->
-          "its own watchdog has fired; examine the guest, and run: virsh reset %1$s; virsh resume %1$s"
-              .formatted(name);
+          "its own watchdog has fired; to reboot the guest, which discards its memory, %1$svirsh reset %2$s; virsh resume %2$s"
+              .formatted(run, name);
       case PANIC ->
-          "its kernel has panicked; unless its on_crash restarts it, examine it, and run: virsh destroy %1$s; virsh start %1$s"
-              .formatted(name);
+          "its kernel has panicked, and its on_crash may restart it; otherwise, to boot it anew, which discards its memory, %1$svirsh destroy %2$s; virsh start %2$s"
+              .formatted(run, name);
     };
   }
 }

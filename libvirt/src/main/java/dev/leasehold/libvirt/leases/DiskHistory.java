@@ -111,7 +111,8 @@ final class DiskHistory {
   // ---- checks before a lease is taken ----
 
   /** Refuses a start that would write to the backing file of the guest's own newer image. */
-  void requireCurrentDefinition(String disk, Optional<LastWriter> last) throws LeaseFailure {
+  void requireCurrentDefinition(String disk, Need lease, Optional<LastWriter> last)
+      throws LeaseFailure {
     String overlay =
         last.filter(writer -> writer.guest().equals(guest.uuid()))
             .map(LastWriter::overlay)
@@ -121,19 +122,39 @@ final class DiskHistory {
       throw LeaseFailure.unavailable(
           ("the definition of guest %1$s on this host is older than its disks: it names %2$s, but"
                   + " the guest has switched to %3$s, which is based on that image and would be"
-                  + " destroyed. Put %3$s into the definition (virsh edit %4$s). If its data is not"
-                  + " needed any more, %5$s")
+                  + " destroyed. Put %3$s into the definition, with its format and without a"
+                  + " <backingStore> (virsh edit %4$s). %5$s")
               .formatted(
                   guest.name(),
                   disk,
                   overlay,
                   ShellWord.of(guest.name()),
-                  NetworkDisks.is(overlay)
-                      ? "run \"leasehold cleanup --older-than 0\". That removes the leases of all"
-                          + " stopped guests, whose outdated definitions and saved memory are"
-                          + " then not refused any more"
-                      : "remove or rename that file instead"));
+                  wayBack(overlay, lease)));
     }
+  }
+
+  /**
+   * Says how to give an overlay up, unless its guest may be running on it. That guest holds a share
+   * of the lease of the image below.
+   */
+  private String wayBack(String overlay, Need below) {
+    boolean isFree;
+    try {
+      isFree = manager.leases().readOwners(below.where()).owners().isEmpty();
+    } catch (LeaseException e) {
+      isFree = false;
+    }
+    if (!isFree) {
+      return "The guest may be running on it; see \"leasehold why %s\""
+          .formatted(ShellWord.of(guest.name()));
+    }
+    return "To discard all that the guest has written since that snapshot, run instead"
+        + (NetworkDisks.is(overlay)
+            ? " \"leasehold cleanup --older-than 0\". That removes the leases of all stopped"
+                + " guests, whose outdated definitions and saved memory are then not refused any"
+                + " more"
+            : ": mv -n %s %s"
+                .formatted(ShellWord.of(overlay), ShellWord.of(overlay + ".discarded")));
   }
 
   /**
@@ -173,9 +194,9 @@ final class DiskHistory {
       throw new LeaseFailure(
           LeaseFailure.Kind.BUSY,
           ("%s was in use by %s, after the memory of guest %s was saved (%s): that memory state is"
-                  + " stale, and would damage the disk; start the guest without it: virsh start"
-                  + " --force-boot %s. If you have put the disk back to what it was then, restore a"
-                  + " copy of %s")
+               + " stale, and would damage the disk; to discard it and boot the guest: virsh start"
+               + " --force-boot %s. If you have put the disk back to what it was then, restore a"
+               + " copy of %s")
               .formatted(
                   lease.described(),
                   user.get(),

@@ -325,7 +325,7 @@ final class GuestHolder {
       migration.requireNotMigrating(wanted, lease, last.get(), waiting());
     }
     if (wanted instanceof Wanted.Disk(String path, boolean shared) && !shared) {
-      history.requireCurrentDefinition(path, last);
+      history.requireCurrentDefinition(path, lease, last);
       if (saved.isPresent()) {
         history.requireUnchangedSince(saved.get(), lease, last);
       }

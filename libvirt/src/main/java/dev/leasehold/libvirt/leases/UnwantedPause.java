@@ -15,6 +15,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -37,6 +38,9 @@ final class UnwantedPause {
   /** The reasons in a status file with which a job of libvirt pauses a guest. */
   private static final Set<String> JOB_REASONS =
       Set.of("migration", "snapshot", "save", "dump", "post-copy");
+
+  /** The reasons of those jobs during which the guest's process keeps its leases. */
+  private static final Set<String> LEASES_KEPT = Set.of("snapshot", "save", "dump");
 
   /** The reason that newer versions of libvirt give when they have failed to resume a guest. */
   private static final String API_ERROR = "api error";
@@ -150,11 +154,15 @@ final class UnwantedPause {
    */
   void requireResumable(GuestNeeds needs, List<Need> own) throws LeaseFailure {
     DomainStatus status =
-        needs.status().filter(this::isLeftPaused).orElseThrow(() -> doubt("its state has changed"));
+        needs
+            .status()
+            .filter(this::isLeftPaused)
+            .orElseThrow(() -> LeaseFailure.unavailable("its state has changed"));
     if (status.reason().startsWith("post-copy")) {
       throw LeaseFailure.unavailable(
           "its post-copy migration has failed, so do not resume it. Repeat virsh migrate with"
-              + " --postcopy-resume, or end it on both hosts with kill -9 and start it again");
+              + " --postcopy-resume, or discard its memory: end it on both hosts with kill -9, and"
+              + " start it again");
     }
     for (Need lease : own) {
       if (!held.holds(lease.id(), HoldMode.EXCLUSIVE)) {
@@ -162,22 +170,44 @@ final class UnwantedPause {
       }
       held.requireValid(lease);
     }
+    Optional<String> doubt = doubt(needs, status, own);
     if (!wasRefused) {
-      throw doubt("the daemon does not know why");
+      // Only a migration lets another process have the leases while this one lives.
+      boolean isCurrent =
+          doubt.isEmpty()
+              || (LEASES_KEPT.contains(status.reason()) && hasOnlyLeased(needs, status));
+      throw isCurrent
+          ? LeaseFailure.unavailable(
+              "the daemon does not know why. Nobody else has had its disks, so run on its host:"
+                  + " virsh resume "
+                  + ShellWord.of(held.guest().name()))
+          : mayBeStale("the daemon does not know why");
     }
-    if (!needs.isComplete()
-        || !GuestDisks.unprotected(status.domain(), services.config().localDisks()::declares)
-            .isEmpty()
-        || own.isEmpty()) {
-      throw doubt("one of its disks may have no lease");
+    if (doubt.isPresent()) {
+      throw mayBeStale(doubt.get());
+    }
+  }
+
+  /** Says why another process may have written to the guest's disks since the guest last ran. */
+  private Optional<String> doubt(GuestNeeds needs, DomainStatus status, List<Need> own)
+      throws LeaseFailure {
+    if (!hasOnlyLeased(needs, status) || own.isEmpty()) {
+      return Optional.of("one of its disks may have no lease");
     }
     for (Need lease : own) {
       Long version = proven.get(lease.id());
       if (version == null || !intact.contains(lease.id()) || hasLaterBallot(lease, version)) {
         proven.remove(lease.id());
-        throw doubt("another process may have had " + lease.described() + " meanwhile");
+        return Optional.of("another process may have had " + lease.described() + " meanwhile");
       }
     }
+    return Optional.empty();
+  }
+
+  private boolean hasOnlyLeased(GuestNeeds needs, DomainStatus status) {
+    return needs.isComplete()
+        && GuestDisks.unprotected(status.domain(), services.config().localDisks()::declares)
+            .isEmpty();
   }
 
   /** Whether another host has written a dblock for a later version of a lease that we own. */
@@ -196,11 +226,12 @@ final class UnwantedPause {
     }
   }
 
-  private LeaseFailure doubt(String cause) {
+  /** No resume is offered, because a person cannot know more than the leases do. */
+  private LeaseFailure mayBeStale(String cause) {
     return LeaseFailure.unavailable(
-        ("%s. If this guest or another has run on its disks since the pause, its memory state is"
-                + " stale: end it with kill -9 %s. If you are sure that none has, run: virsh resume"
-                + " %s")
-            .formatted(cause, held.guest().pid(), ShellWord.of(held.guest().name())));
+        ("%s. Do not resume it: its memory state may be stale, and would then damage its disks. To"
+                + " discard that memory, as a power cut would, run on its host: kill -9 %s. Then"
+                + " start the guest again, unless it runs elsewhere")
+            .formatted(cause, held.guest().pid()));
   }
 }

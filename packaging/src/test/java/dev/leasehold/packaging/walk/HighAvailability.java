@@ -37,6 +37,10 @@ final class HighAvailability {
   private static final Pattern CHANGES_DISKS =
       Pattern.compile("snapshot-(disks|memory)|commit-.*|pull|copy|attach|detach|backup-.*");
 
+  /** The reasons with which a guest that was lost in such an operation stays down. */
+  private static final Pattern LEFT_TO_A_PERSON =
+      Pattern.compile("the images with its newest data|may have written to its disks");
+
   /** The state of a guest that has never run, and so has no record. */
   private static final String NO_RECORD = "no record";
 
@@ -182,7 +186,7 @@ final class HighAvailability {
     boolean mustRun =
         shouldRun
             && !(CHANGES_DISKS.matcher(operation.name()).matches()
-                && row.text().contains("start it by hand"));
+                && LEFT_TO_A_PERSON.matcher(row.text()).find());
     if (mustRun && (!row.state().equals("running") || qemuHosts(guest).size() != 1)) {
       throw new Finding(
           "the guest must run once, but has a QEMU on %s: %s"

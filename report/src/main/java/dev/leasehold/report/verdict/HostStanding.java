@@ -265,18 +265,17 @@ public record HostStanding(
   }
 
   /**
-   * Advice for a guest that libvirt's sanlock plugin has paused because its leases were lost. If
-   * the guest has run on another host since, it must get SIGKILL: on "virsh destroy" a paused QEMU
-   * still writes to its images.
+   * Advice for a guest that libvirt's sanlock plugin has paused because its leases were lost. That
+   * plugin resumes a guest even if it has run on another host since (docs/spec/libvirt-sanlock.md).
+   * So the guest must get SIGKILL: on "virsh destroy" a paused QEMU still writes to its images.
    *
    * @param guest the guest's name for virsh
    */
-  public static String resume(boolean isOne, String guest) {
-    String name = ShellWord.of(guest);
-    return ("resume %s: virsh resume %s, but only if it has run nowhere else since; else kill"
-            + " its QEMU, because virsh destroy would write to its disks: kill -9 $(cat %s)")
-        .formatted(
-            isOne ? "it" : "them", name, ShellWord.of("/run/libvirt/qemu/" + guest + ".pid"));
+  public static String endPaused(String guest) {
+    return ("a resume or a virsh destroy would damage disks that another host has used since; to"
+            + " discard the paused guest's memory, as a power cut would, run on this host: kill -9"
+            + " $(cat %s). Then start the guest again, unless it runs elsewhere")
+        .formatted(ShellWord.of("/run/libvirt/qemu/" + guest + ".pid"));
   }
 
   private static Problem stopped(StopOutcome fate, HolderNames guests, Instant at, Instant now) {
@@ -284,8 +283,7 @@ public record HostStanding(
     String cause =
         "%s %s %s, when the leases of this host were lost"
             .formatted(fate.describe(guests), hasEnded ? "at" : "since", ClockTime.of(at, now));
-    String remedy =
-        hasEnded ? "start " + guests.pronoun() + " again" : resume(guests.isSingular(), "GUEST");
+    String remedy = hasEnded ? "start " + guests.pronoun() + " again" : endPaused("GUEST");
     return ProblemKind.GUESTS_STOPPED.problem().because(cause).with(Field.REMEDY, remedy);
   }
 }

@@ -158,10 +158,8 @@ class DaemonStandingTest {
   void namesInCommandsAreNoCommands() {
     assertThat(ProblemText.confirmFenced("kvm7", 9)).endsWith(": leasehold fenced kvm7");
     assertThat(ProblemText.confirmFenced("kvm7; reboot", 9)).endsWith(": leasehold fenced 9");
-    assertThat(HostStanding.resume(true, "web1")).contains(": virsh resume web1,");
-    assertThat(HostStanding.resume(true, "$(reboot)"))
-        .contains(": virsh resume '$(reboot)',")
-        .endsWith("kill -9 $(cat '/run/libvirt/qemu/$(reboot).pid')");
+    assertThat(HostStanding.endPaused("$(reboot)"))
+        .contains("kill -9 $(cat '/run/libvirt/qemu/$(reboot).pid')");
   }
 
   /** Where libvirt's plugin or VDSM does all of it. */

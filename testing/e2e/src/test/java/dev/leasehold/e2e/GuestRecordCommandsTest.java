@@ -154,7 +154,12 @@ class GuestRecordCommandsTest {
     store.keep(crashedWeb(NEW), GuestArchive.EMPTY);
     store.change(NEW.toString(), it -> it.withHa(Optional.of(false)));
 
-    assertThat(leasehold("key", "new", "--stolen").expect(0).out()).contains("guest web: HA off");
+    assertThat(leasehold("key", "new", "--stolen").expect(1).err())
+        .contains("the definition of guest web, whose host kvm2 is not alive");
+    assertThat(store.records()).as("the only copy of the definition").hasSize(1);
+
+    assertThat(leasehold("key", "new", "--stolen", "--force").expect(0).out())
+        .contains("guest web: HA off");
     assertThat(HostRecord.readAll(leaseStore.records()).getFirst().facts().keys())
         .as("the command returns when the other hosts can see the new key")
         .isEqualTo(store.keyIds());

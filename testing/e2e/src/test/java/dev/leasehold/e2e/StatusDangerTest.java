@@ -83,7 +83,8 @@ class StatusDangerTest {
       status(box, "guest web1 is paused");
       Files.write(box.lockspace(), lockspace, StandardOpenOption.WRITE);
       assertThat(status(box, "protected, but guest web1 is paused since "))
-          .contains("; resume it: virsh resume");
+          .contains("kill -9 $(cat /run/libvirt/qemu/GUEST.pid)")
+          .doesNotContain("virsh resume");
       pollFor(box, "guest web1 is paused since ", "why", "web1");
     }
   }

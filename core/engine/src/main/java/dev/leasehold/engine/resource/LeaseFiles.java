@@ -480,7 +480,8 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices, Leases.CreationGuard 
     String path = resource.firstDisk().path();
     String remedy =
         managed && open.origin() == 0
-            ? "; if no host uses the lease, remove the file, and it is created again"
+            ? "; a running guest may hold it, so first make sure on every host that nothing uses"
+                + " its disk. Only then remove the file, and it is created again"
             : "; initialise the lease if no host uses it";
     Unusable asItIs = new Unusable(e, false);
     String lockspace = resource.member().spec().path();

@@ -338,7 +338,9 @@ class LeasesOfProcessesTest {
     assertThat(guest.holds(overlay.toString())).isEqualTo(EXCLUSIVE);
     guest.is(RUNNING, overlay + " /srv/snap").awaitHolds("/srv/snap", SHARED);
     assertThat(guest.acquire(overlay.toString())).isEqualTo(GRANTED);
+    eventually(".*The guest may be running on it.*", () -> start(two, "snap", "/srv/snap"));
     guest.end();
+    eventually(".*: mv -n \\S+ \\S+", () -> start(two, "snap", "/srv/snap"));
     assertThat(start(two, "snap", "/srv/snap"))
         .contains("guest snap on this host is older than its disks", overlay.toString());
     Qemu reverted = Qemu.on(two, "snap").is(REVERT_STARTS_QEMU, "/srv/snap");
@@ -657,6 +659,22 @@ class LeasesOfProcessesTest {
     assertThat(source.is(SENDING_FAILED, disk).acquire(disk)).isNotEqualTo(GRANTED);
     flipLeaderBit(lease);
     awaitStaysPaused(source.is(API_ERROR, disk), "another process may have had disk " + disk);
+    assertThat(problems()).doesNotContain("virsh resume doubt");
+  }
+
+  /** Nothing has refused this source, so only the destination's ballot shows the danger. */
+  @Test
+  void noResumeIsAdvisedIfTheDestinationWasAllowedToRun() throws Exception {
+    String disk = "/srv/unanswered";
+    Qemu source = Qemu.on(one, "unanswered").boot(disk);
+    Qemu destination = destination("unanswered", disk);
+    switchOver(source, disk);
+    assertThat(destination.is(RECEIVED, disk).acquire(disk)).isEqualTo(GRANTED);
+    destination.end();
+
+    source.is(LEFT_PAUSED, disk);
+    eventually(".*NOT_RESUMED unanswered: [^;]*; [^;]*kill -9 .*", this::problems);
+    assertThat(problems()).doesNotContain("virsh resume unanswered");
   }
 
   /** A process on the same host leaves no dblock of its own. */
@@ -680,7 +698,7 @@ class LeasesOfProcessesTest {
     LeaseSnapshot lease = yieldAndDamage(source, disk);
     assertThat(source.is(LEFT_PAUSED, disk).acquire(disk)).isNotEqualTo(GRANTED);
     flipLeaderBit(lease);
-    awaitStaysPaused(source, "the daemon does not know why");
+    awaitStaysPaused(source, "the daemon does not know why[^;]*virsh resume manual");
   }
 
   @Test

@@ -29,7 +29,7 @@ final class HostFiles implements LocalDefinitions {
   private final FailoverHost host;
   private final Map<UUID, Defined> definitions = new TreeMap<>();
   private final Map<UUID, Map<FirmwareKind, FirmwareFile>> firmware = new TreeMap<>();
-  private final Map<UUID, FirmwareChoice> choices = new TreeMap<>();
+  private final Map<UUID, Choice> choices = new TreeMap<>();
   private long version;
 
   /** A persistent definition. */
@@ -98,8 +98,10 @@ final class HostFiles implements LocalDefinitions {
     firmware.remove(guest.uuid());
   }
 
-  void choose(UUID guest, FirmwareChoice choice) {
-    choices.put(guest, choice);
+  private record Choice(FirmwareChoice state, Instant at) {}
+
+  void choose(UUID guest, FirmwareChoice choice, Instant now) {
+    choices.put(guest, new Choice(choice, now));
   }
 
   // ---- the port ----
@@ -230,8 +232,10 @@ final class HostFiles implements LocalDefinitions {
   }
 
   @Override
-  public Optional<FirmwareChoice> firmwareChoice(UUID guest) {
-    return Optional.ofNullable(choices.get(guest));
+  public Optional<FirmwareChoice> firmwareChoice(UUID guest, Instant lastStart) {
+    return Optional.ofNullable(choices.get(guest))
+        .filter(it -> !it.at().isBefore(lastStart))
+        .map(Choice::state);
   }
 
   @Override

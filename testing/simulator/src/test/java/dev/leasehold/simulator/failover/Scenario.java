@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.ha.control.FirmwareChoice;
 import dev.leasehold.ha.control.GuestReason;
 import dev.leasehold.ha.control.GuestScheduler;
+import dev.leasehold.ha.maintenance.OverrideCheck;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord;
@@ -460,12 +461,16 @@ public final class Scenario implements World.Driver {
           subject, it -> it.withPause(world.now().plusSeconds(Long.parseLong(operands.getLast()))));
     } else if (operands.contains("--forget")) {
       RecordWithArchive kept = records.kept(guest.orElseThrow().uuid()).orElseThrow();
-      records.put(new RecordWithArchive(kept.record().forgotten(), kept.archive()));
+      override(
+          host,
+          guest.orElseThrow(),
+          () -> records.put(new RecordWithArchive(kept.record().forgotten(), kept.archive())));
     } else if (operands.contains("--firmware")) {
-      host.files()
-          .choose(
-              guest.orElseThrow().uuid(),
-              FirmwareChoice.valueOf(operands.getLast().toUpperCase(Locale.ROOT)));
+      FirmwareChoice choice = FirmwareChoice.valueOf(operands.getLast().toUpperCase(Locale.ROOT));
+      override(
+          host,
+          guest.orElseThrow(),
+          () -> host.files().choose(guest.orElseThrow().uuid(), choice, world.now()));
     } else if (command.equals("drain")) {
       records.change(host.machine(), it -> it.withDrained(!operands.contains("--end")));
       guest.ifPresent(it -> announceColdMove(it, operands.getLast()));
@@ -490,6 +495,24 @@ public final class Scenario implements World.Driver {
     } else {
       throw new IllegalArgumentException("leasehold cannot: " + command + " " + operands);
     }
+  }
+
+  /** Makes a change unless the {@link OverrideCheck} refuses it. */
+  private void override(FailoverHost host, Vm guest, Runnable change) {
+    await(
+        host,
+        () -> {
+          Optional<RecordWithArchive> kept = world.records().kept(guest.uuid());
+          if (kept.isPresent()) {
+            GuestRecord record = kept.get().record();
+            Optional<String> refusal =
+                new OverrideCheck(record, SimOverrideEvidence.read(world, host, record)).refusal();
+            if (refusal.isPresent()) {
+              throw new IOException(refusal.get());
+            }
+          }
+          change.run();
+        });
   }
 
   /** Does what {@code leasehold migrate} does for a stopped guest. */

@@ -209,6 +209,11 @@ record SimGuestProcess(
   }
 
   @Override
+  public Optional<String> diskUnderAnotherPath(GuestRecord record) {
+    return Optional.empty();
+  }
+
+  @Override
   public FirmwareFiles firmware(Optional<RecordWithArchive> recorded) {
     return files().firmware(qemu.definition(), recorded);
   }

@@ -314,7 +314,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     Qemu qemu = create(definition, Qemu.Phase.STARTING);
     qemu.guest().getsProcess(qemu, how);
     Guest guest = qemu.named();
-    boolean isChosen = host.files().firmwareChoice(guest.uuid()).isPresent();
+    boolean isChosen = host.files().firmwareChoice(guest.uuid(), Instant.EPOCH).isPresent();
     run(
         qemu,
         () -> {

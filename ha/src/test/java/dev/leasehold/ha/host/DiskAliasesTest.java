@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.ha.record.DiskIdentity;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.GuestRecord.Traits;
+import dev.leasehold.lease.Member;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class DiskAliasesTest {
+  private static final UUID GUEST = new UUID(0, 1);
+
+  @TempDir Path images;
+  private Path disk;
+
+  @BeforeEach
+  void createTheDisk() throws IOException {
+    disk = Files.createFile(images.resolve("web"));
+  }
+
+  @Test
+  void aLinkToTheDiskOfARunThatMayLastIsRefused() throws IOException {
+    Path symbolic = Files.createSymbolicLink(images.resolve("symbolic"), disk);
+    Path hard = Files.createLink(images.resolve("hard"), disk);
+    GuestRecord running = runningOn(disk.toString(), List.of());
+
+    assertThat(refusal(running, symbolic)).get().asString().contains("is the same as " + disk);
+    assertThat(refusal(running, hard)).isPresent();
+    assertThat(refusal(running.ended(End.ON_PURPOSE), symbolic)).isEmpty();
+  }
+
+  @Test
+  void aCopyOfTheDiskAndTheRecordedPathAreLeftToTheOtherChecks() throws IOException {
+    GuestRecord running = runningOn(disk.toString(), List.of(identityAs(disk.toString())));
+
+    assertThat(refusal(running, Files.copy(disk, images.resolve("copy")))).isEmpty();
+    assertThat(refusal(running, disk)).isEmpty();
+  }
+
+  @Test
+  void aPathThatOnlyTheOtherHostHasIsRecognisedByItsIdentity() {
+    String link = "/only/there/web";
+
+    assertThat(refusal(runningOn(link, List.of(identityAs(link))), disk)).isPresent();
+  }
+
+  private DiskIdentity identityAs(String path) {
+    DiskIdentity found = new DiskIdentities(images).find(disk.toString()).orElseThrow();
+    return new DiskIdentity(path, found.type(), found.id(), found.inode(), found.withLeases());
+  }
+
+  private static GuestRecord runningOn(String path, List<DiskIdentity> identities) {
+    Traits plain = Traits.of(GUEST, "web", 1, List.of(path));
+    Traits traits =
+        new Traits(
+            GUEST,
+            "web",
+            true,
+            plain.definition(),
+            1,
+            plain.disks(),
+            List.of(),
+            List.of(),
+            List.of(),
+            identities,
+            List.of(),
+            "",
+            Optional.empty(),
+            0);
+    Instant then = Instant.EPOCH;
+    return GuestRecord.of(
+        traits,
+        new GuestRecord.Run(
+            "m2", "kvm2", new Member(2, 1), true, 60, 42, then, then, false, End.NONE),
+        List.of());
+  }
+
+  private Optional<String> refusal(GuestRecord record, Path defined) {
+    String xml =
+        "<domain><uuid>%s</uuid><memory>1024</memory><devices><disk><source file='%s'/><target dev='vda'/></disk></devices></domain>"
+            .formatted(GUEST, defined);
+    return new DiskAliases(record, images)
+        .refusal("web", GuestFiles.parse(xml.getBytes(UTF_8)).orElseThrow());
+  }
+}
