@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import dev.leasehold.console.HostPorts;
-import java.time.Duration;
 import dev.leasehold.cli.local.Reports;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.Liveness;
-import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
-import dev.leasehold.console.Printable;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.disk.LeaseDirectory;
@@ -22,6 +19,7 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.LeaseQuery;
 import dev.leasehold.report.verdict.SeenHost;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
@@ -52,10 +50,10 @@ public final class OverrideEvidence implements OverrideCheck.Evidence {
   public static Optional<String> refusal(
       GuestRecord record, String store, List<Offer> offers, String thisMachine, Terminal terminal)
       throws Failure {
-    Reports reports =
-        Reports.of(new LeaseDirectory(store, LeaseDirectory.Origin.DAEMON), terminal);
+    Reports reports = Reports.of(new LeaseDirectory(store, LeaseDirectory.Origin.DAEMON), terminal);
     LeaseQuery query =
-        new LeaseQuery(record.leases().stream().map(RecordedLease::name).toList(), Optional.empty());
+        new LeaseQuery(
+            record.leases().stream().map(RecordedLease::name).toList(), Optional.empty());
     // A host may record the end of a guest a moment before it has released the leases.
     int readsLeft = record.run().end() == GuestRecord.End.NONE ? 1 : MAX_READS;
     while (true) {
@@ -122,6 +120,8 @@ public final class OverrideEvidence implements OverrideCheck.Evidence {
   }
 
   private boolean isLater(Offer offer, GuestRecord.Run run) {
-    return !offer.member().equals(run.member()) && liveness(offer.member()) == Liveness.ALIVE;
+    return offer.member().hostId() == run.member().hostId()
+        ? offer.member().generation() > run.member().generation()
+        : liveness(offer.member()) == Liveness.ALIVE;
   }
 }

@@ -13,10 +13,10 @@ import java.util.Optional;
 
 /**
  * Decides whether an administrator may override what protects a guest, as {@code leasehold guests
- * --forget} and {@code --firmware} do, or may fetch a guest to start it here. <b>No override acts on a guest that runs or may run.</b> The
- * record is all that keeps a second copy of a running guest from starting on a disk whose lease
- * file is missing, or that has another path, and a running guest has newer firmware state than
- * anything that could be chosen. Does no I/O.
+ * --forget} and {@code --firmware} do, or may fetch a guest to start it here. <b>No override acts
+ * on a guest that runs or may run.</b> The record is all that keeps a second copy of a running
+ * guest from starting on a disk whose lease file is missing, or that has another path, and a
+ * running guest has newer firmware state than anything that could be chosen. Does no I/O.
  */
 public record OverrideCheck(GuestRecord record, Evidence evidence) {
 
@@ -61,25 +61,32 @@ public record OverrideCheck(GuestRecord record, Evidence evidence) {
     // A host that has yet to record the guest's end has released the leases already.
     boolean hasReleasedAll =
         !leases.isEmpty() && leases.stream().allMatch(it -> it.equals(Optional.of(List.of())));
-    return byLeases.isPresent() || hasReleasedAll || run.end() == End.ON_PURPOSE || isKnownToHaveEnded()
+    return byLeases.isPresent()
+            || hasReleasedAll
+            || run.end() == End.ON_PURPOSE
+            || isKnownToHaveEnded()
         ? byLeases
         : mayRunOn(new Holder(run.member(), run.host(), run.watchdog()));
   }
 
   /**
-   * Whether a holder is only the trace of the recorded run, which has ended. A host that lives may
-   * hold the lease for a later run, of which there is no record yet. An end on purpose does not
-   * count, because any host records that when a failover is cancelled.
+   * Whether a holder is only the trace of a run that has ended. A host that lives may hold the
+   * lease for a later run, of which there is no record yet. An end on purpose does not count,
+   * because any host records that when a failover is cancelled.
    */
   private boolean isLeftOver(Holder holder) {
+    Liveness liveness = evidence.liveness(holder.member());
+    // The shares of hosts that have died stay in a lease, even after those hosts are back.
     return holder.member().equals(record.run().member())
-        && evidence.liveness(holder.member()).isGone()
-        && isKnownToHaveEnded();
+        ? liveness.isGone() && isKnownToHaveEnded()
+        : liveness == Liveness.REPLACED;
   }
 
   /** A host that has tried to restart the guest has made sure that the recorded run had ended. */
   private boolean isKnownToHaveEnded() {
-    return record.tried() || record.run().end().isUnintended() || evidence.hasOutlived(record.run());
+    return record.tried()
+        || record.run().end().isUnintended()
+        || evidence.hasOutlived(record.run());
   }
 
   private Optional<String> mayRunOn(Holder holder) {
