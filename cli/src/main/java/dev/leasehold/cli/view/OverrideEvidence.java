@@ -25,7 +25,7 @@ import java.util.Optional;
 
 /** Reads the hosts and the leases for an {@link OverrideCheck}. */
 public final class OverrideEvidence implements OverrideCheck.Evidence {
-  private static final int MAX_READS = 6;
+  private static final int MAX_READS = 10;
   private static final Duration POLL = Duration.ofMillis(500);
 
   private final GuestRecord record;

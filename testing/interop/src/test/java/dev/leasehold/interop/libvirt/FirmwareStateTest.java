@@ -74,8 +74,6 @@ class FirmwareStateTest {
 
   private void itIsForgotten() throws IOException {
     guest.stopOn("b");
-    cluster.await(
-        "a", "free leases", () -> lab.leasehold("a", "why", "--in-use", GUEST).code() == 1);
     lab.leasehold("a", "guests", GUEST, "--forget").succeeded();
 
     guest.startOn("a");

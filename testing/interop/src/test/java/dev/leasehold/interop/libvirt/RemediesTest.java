@@ -70,8 +70,6 @@ class RemediesTest {
 
     lab.destroy("a", "snap");
     cluster.awaitState("snap", "stopped");
-    cluster.await(
-        "b", "free leases", () -> lab.leasehold("b", "why", "--in-use", "snap").code() == 1);
     String digest = lab.sh("b", "md5sum <" + overlay);
     String outdated = lab.start("b", "snap").failed().output();
     assertThat(outdated).contains(overlay, "give up all data");
