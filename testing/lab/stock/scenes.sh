@@ -495,7 +495,7 @@ harass() { # HOST TIMES
     'systemctl restart leasehold'
     'systemctl kill -s KILL leasehold' # with its guard
     'pkill -KILL -f "leasehold-daemon-[g]uard" && sleep 15 && systemctl restart leasehold'
-    'apt-get install -y --reinstall /root/packages/leasehold_*.deb'
+    'apt-get install -y --reinstall --no-install-recommends /root/packages/leasehold_*.deb'
     'systemctl kill -s KILL --kill-whom=main leasehold && sleep 4 && systemctl kill -s KILL --kill-whom=main leasehold'
     'pkill -STOP -f "leasehold-daemon-[g]uard" && systemctl restart leasehold'
   )
@@ -558,28 +558,27 @@ scene_hardware_watchdog() { # The same on kvm1, which runs in QEMU for this scen
 
 daemon_pid() { on "$1" systemctl show --value -p MainPID leasehold; } # HOST
 
-# The previous version gets an additional store, under which the packages must refuse the upgrade. Then it removes that store.
-refuses_upgrade_with_two_stores() {
+# The packages must refuse a key that the new daemon does not accept, and leave the daemon alone.
+refuses_upgrade_with_removed_key() {
   local before state='systemctl show -p MainPID leasehold && dpkg-query --status leasehold leasehold-runtime'
-  mount_second_storage
-  on kvm1 leasehold stores add /mnt/second/leases
+  on kvm1 'echo "max_hosts = 8" >>/etc/leasehold/leasehold.conf'
   before=$(on kvm1 "$state")
-  ! install_packages kvm1 >refusal 2>&1 || fail 'kvm1 was upgraded in spite of an additional store'
-  grep 'leasehold stores remove /mnt/second/leases' refusal || fail "the refusal does not name the way out: see $PWD/refusal"
+  ! install_packages kvm1 >refusal 2>&1 || fail 'kvm1 was upgraded in spite of max_hosts'
+  grep -o 'sed -i .*leasehold.conf' refusal >remedy || fail "the refusal does not name the way out: see $PWD/refusal"
   all_write
   [ "$(on kvm1 "$state")" = "$before" ] || fail 'the refused upgrade has changed the daemon or the packages of kvm1'
-  on kvm1 leasehold stores remove --yes /mnt/second/leases
+  on kvm1 "$(head -n 1 remedy)"
 }
 
-scene_upgrade() { # Both hosts have the previous version, and an additional store that must go first. kvm1 is upgraded in a drain, and kvm2 under its guest. Then kvm2 dies.
+scene_upgrade() { # Both hosts have the previous version. kvm1 is upgraded in a drain, and kvm2 under its guest. Then kvm2 dies.
   local host former
   stage_protected "$run/earlier"
   note "from $(dpkg-deb -f "$run"/earlier/leasehold_*.deb Version)"
-  refuses_upgrade_with_two_stores
+  refuses_upgrade_with_removed_key
   all_write
   await_offers
   on kvm1 leasehold drain
-  skip_notifications # The previous version warns of its set-up, and of the removed store.
+  skip_notifications # Only the notifications from the first upgrade on are judged.
   for host in kvm1 kvm2; do
     former=$(daemon_pid $host)
     install_packages $host

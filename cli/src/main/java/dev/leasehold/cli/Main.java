@@ -61,15 +61,6 @@ import picocli.CommandLine.Model.UsageMessageSpec;
     optionListHeading = "%nOptions:%n",
     footer = "%n\"leasehold help COMMAND\" shows the options of a command with examples.")
 public final class Main {
-  /**
-   * What replaces the commands that version 0.4.0 had. A guess by spelling would lead from "who" to
-   * a plain "why", whose exit codes for a disk are the opposite.
-   */
-  private static final Map<String, String> REPLACEMENTS =
-      Map.of(
-          "who", "leasehold why --in-use",
-          "hosts", "leasehold status --wait",
-          "top", "watch leasehold status --no-wait");
 
   private Main() {}
 
@@ -200,10 +191,6 @@ public final class Main {
       if (command.commandName().equals(name)) {
         return CommandLines.run(command, rest, terminal);
       }
-    }
-    if (REPLACEMENTS.containsKey(name)) {
-      throw new UsageException(
-          "the command \"%s\" was removed; use: %s".formatted(name, REPLACEMENTS.get(name)));
     }
     String guess = Nearest.of(name, names()).map(word -> "; did you mean " + word + "?").orElse("");
     throw new UsageException(

@@ -83,7 +83,6 @@ class CommandLineTest {
         "run --disk D/none/a.img --create -- true|66|its directory must exist",
         "why|64|Missing required parameter: 'DISK",
         "why a b|64|Unmatched argument at index 1: 'b'",
-        "who a|64|was removed; use: leasehold why --in-use",
         "status --wait --no-wait|64|give only one of them",
         "status -- x|64|Unmatched argument at index 1: 'x'",
         "guests --forgett|64|did you mean --forget?",
@@ -187,16 +186,5 @@ class CommandLineTest {
     for (ExitCode code : ExitCode.values()) {
       assertThat(page).contains("| " + code.number() + " |");
     }
-  }
-
-  @Test
-  void noRunGetsALeaseWhileAnAdditionalStoreIsListed() throws Exception {
-    Path records = Files.createDirectories(directory.resolve(".leasehold"));
-    Files.writeString(records.resolve("store-__LEASEHOLD__" + "0".repeat(32)), "damaged");
-
-    assertThat(
-            run(List.of("run", "--lease-dir", directory.toString(), "--lease", "a", "--", "true")))
-        .isEqualTo(78);
-    assertThat(err()).contains("additional stores");
   }
 }

@@ -34,7 +34,6 @@ public final class Cluster implements AutoCloseable {
   private final ClusterServices services;
   private final SettingsFollower settings;
   private final StoreMembership membership;
-  private final AdditionalStores additionalStores;
   private final StoreWatch watch;
 
   /**
@@ -59,7 +58,6 @@ public final class Cluster implements AutoCloseable {
     this.membership =
         new StoreMembership(
             services, store, new HostRegistry(services, store, facts, settings::fireTimeout));
-    this.additionalStores = new AdditionalStores(host, store);
     this.watch = new StoreWatch(manager, host.clock(), config.store(), config.ioTimeout());
   }
 
@@ -70,7 +68,6 @@ public final class Cluster implements AutoCloseable {
 
   /** Begins to join the store, and returns at once. */
   public void start() {
-    additionalStores.guardWhilePolled(services.manager());
     membership.start(new StoreAdmission(services, membership));
     services.tasks().start("the cluster's settings", this::followStore);
   }
@@ -79,14 +76,11 @@ public final class Cluster implements AutoCloseable {
     while (!membership.isClosed()) {
       try {
         if (membership.isHealthy()) {
-          additionalStores.refresh();
           settings.follow(membership);
-          additionalStores.forgetRemoved();
         }
       } catch (LeaseFailure e) {
         services.log().debug(e.message()); // The values that were read last stay in effect.
       }
-      additionalStores.leaveResumed(services.manager().lockspaces());
       services.tasks().sleep(services.poll());
     }
   }
@@ -146,11 +140,6 @@ public final class Cluster implements AutoCloseable {
     return membership.obstacle();
   }
 
-  /** Says that no new lease is granted because of {@link AdditionalStores}, and what to do. */
-  public Optional<String> leaseRefusal() {
-    return additionalStores.refusal();
-  }
-
   /** When the lease store will be joined at the latest, while it is being joined. */
   public Optional<Instant> joinedBy() {
     return membership.joinedBy();
@@ -160,7 +149,7 @@ public final class Cluster implements AutoCloseable {
   public List<String> recordFaults() {
     List<String> faults = new ArrayList<>();
     if (membership.isHealthy()) {
-      membership.registry().fault().or(additionalStores::fault).ifPresent(faults::add);
+      membership.registry().fault().ifPresent(faults::add);
     }
     settings.fault().ifPresent(faults::add);
     return faults;

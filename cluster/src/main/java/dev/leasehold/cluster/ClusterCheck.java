@@ -132,12 +132,6 @@ public record ClusterCheck(
       requireShared(known);
       known.requireSame(lockspace.identity());
       known.requireCurrent();
-      try {
-        new AdditionalStores(host, store).requireNone();
-      } catch (LeaseFailure e) {
-        found.add(refusal(ProblemKind.ADDITIONAL_STORES, e));
-        return;
-      }
     } else {
       known.requireSame(lockspace.identity());
     }

@@ -24,8 +24,8 @@ import java.util.Optional;
  * membership and even the lockspace, so {@link #isOf} says whether it belongs to a delta lease.
  *
  * @param member the host id and the generation with which the host has joined this store
- * @param owner the owner name in the member's delta lease; empty in a record that version 0.2.0 has
- *     left, which stays until its host id is used again
+ * @param owner the owner name in the member's delta lease; a record without it belongs to no delta
+ *     lease
  * @param name the display name of the host
  * @param fireTimeout the watchdog fire timeout in seconds: the current one, or the one that the
  *     next daemon will use if that is longer. Other hosts use it to decide when this host is dead
@@ -210,7 +210,7 @@ public record HostRecord(
    */
   boolean isOf(long generation, Name ownerName) {
     return member.generation() == generation
-        && (owner.isEmpty() || hasOwner(ownerName) || HostNames.fencer(ownerName).isPresent());
+        && (hasOwner(ownerName) || HostNames.fencer(ownerName).isPresent());
   }
 
   private boolean hasOwner(Name ownerName) {

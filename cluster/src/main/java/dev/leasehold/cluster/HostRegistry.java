@@ -223,7 +223,6 @@ final class HostRegistry implements HostPublications {
                     .records()
                     .getOrDefault(host.hostId(), Optional.empty())
                     .filter(it -> it.isOf(host.generation(), host.ownerName()))
-                    .filter(it -> it.owner().isPresent())
                     .isPresent());
   }
 

@@ -144,8 +144,6 @@ public record Recovery(LockspaceIdentity identity, String fingerprint, List<Stri
    */
   public static Recovery begin(HostSystem host, LeaseStore store, List<String> hosts)
       throws IOException, LeaseException, LeaseFailure {
-    // A backup of version 0.4.0 may list additional stores, whose leases this version cannot see.
-    new AdditionalStores(host, store).requireNone();
     LockspaceSnapshot found =
         store
             .lockspace()
@@ -169,7 +167,7 @@ public record Recovery(LockspaceIdentity identity, String fingerprint, List<Stri
     if (store
         .inspect(lease)
         .map(StoreEntry::content)
-        .filter(it -> it != StoreEntry.Content.OTHER && it != StoreEntry.Content.FORWARDING)
+        .filter(it -> it != StoreEntry.Content.OTHER)
         .isPresent()) {
       try (BlockStore file = store.open(lease, Duration.ofSeconds(10))) {
         store.unlink(lease, file);

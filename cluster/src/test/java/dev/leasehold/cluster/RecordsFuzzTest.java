@@ -2,7 +2,6 @@
 package dev.leasehold.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
@@ -114,20 +113,6 @@ class RecordsFuzzTest {
         .write(store.records());
     store.records().replace("host-0", store.records().read("host-1").orElseThrow());
     assertThat(HostRecord.readAll(store.records())).hasSize(1);
-  }
-
-  @Test
-  void listOfAdditionalStores() throws IOException {
-    Fields entry = new Fields().put("path", "/mnt/b").put("stage", "IN_USE");
-    store
-        .records()
-        .replace("store-__LEASEHOLD__" + "0".repeat(32), new RecordKind("store", 1).encode(entry));
-    fuzz(
-        "store",
-        store.records(),
-        _ ->
-            assertThatThrownBy(new AdditionalStores(host, store)::requireNone)
-                .isInstanceOf(LeaseFailure.class));
   }
 
   @Test

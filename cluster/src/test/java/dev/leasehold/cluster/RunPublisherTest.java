@@ -211,7 +211,7 @@ class RunPublisherTest {
     publishAs(Optional.empty(), new Member(2, GENERATION), 15);
     assertThat(daemon().fireTimeoutOf(2)).isEqualTo(60);
     assertThat(daemon().doAllMembersPublish()).isFalse();
-    assertThat(daemon().hosts()).hasSize(2);
+    assertThat(daemon().hosts()).hasSize(1);
 
     publishAs(Optional.empty(), new Member(2, GENERATION), 90);
     assertThat(daemon().fireTimeoutOf(2)).isEqualTo(90);

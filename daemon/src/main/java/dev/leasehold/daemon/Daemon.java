@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
-import dev.leasehold.cluster.AdditionalStores;
 import dev.leasehold.cluster.StoreSplitNotes;
 import dev.leasehold.cluster.config.LastStart;
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.host.LinuxHost;
-import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.FailureMessages;
 import dev.leasehold.daemon.config.DaemonAccount;
 import dev.leasehold.daemon.config.DaemonOption;
@@ -255,12 +252,6 @@ final class Daemon {
           LinuxHost host =
               new LinuxHost(ports.storage(), ports.clock(), environment.stateDirectory());
           StoreSplitNotes.install(manager, host);
-          // A daemon that serves only sanlock's socket has no Cluster, which would do this.
-          options
-              .text(DaemonOption.LEASE_DIRECTORY)
-              .filter(_ -> environment.ownsState())
-              .map(path -> LeaseStore.at(host, new StoreAddress(path)))
-              .ifPresent(store -> new AdditionalStores(host, store).guard(manager));
           return manager;
         });
   }

@@ -2,9 +2,7 @@
 package dev.leasehold.libvirt;
 
 import dev.leasehold.cluster.config.ConfigFiles;
-import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.cluster.naming.LocalDisks;
-import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
@@ -64,28 +62,9 @@ public final class GuestDisks {
         .map(GuestDisks::leased);
   }
 
-  /**
-   * The disks that a guest needs leases for, without the targets of block jobs. Its {@link
-   * GuestLease} counts as a disk.
-   */
+  /** The disks that a guest needs leases for, without the targets of block jobs. */
   public static List<DomainDisk> leased(Domain domain) {
-    return Stream.concat(domain.writableDisks().stream(), guestLease(domain).stream()).toList();
-  }
-
-  private static Optional<DomainDisk> guestLease(Domain domain) {
-    GuestLease own = new GuestLease(domain.uuid());
-    return domain.leases().stream()
-        .filter(lease -> lease.key().equals(own.key()))
-        .findFirst()
-        .map(_ -> new DomainDisk(own.disk(), DomainDisk.Access.EXCLUSIVE, List.of(), List.of()));
-  }
-
-  /**
-   * Whether the guest's {@link GuestLease} takes the place of a disk in the guest's record. Version
-   * 0.4.0 writes and expects such records.
-   */
-  public static boolean isRecordedAsGuestLease(Domain domain, String disk) {
-    return NetworkDisks.is(disk) && !GuestLease.is(disk) && guestLease(domain).isPresent();
+    return domain.writableDisks();
   }
 
   /**
@@ -93,11 +72,7 @@ public final class GuestDisks {
    * of block jobs.
    */
   public static List<String> exclusive(Domain domain) {
-    return leased(domain).stream()
-        .filter(disk -> !disk.shared())
-        .map(DomainDisk::path)
-        .filter(disk -> !isRecordedAsGuestLease(domain, disk))
-        .toList();
+    return leased(domain).stream().filter(disk -> !disk.shared()).map(DomainDisk::path).toList();
   }
 
   /**
@@ -110,13 +85,6 @@ public final class GuestDisks {
     return domain.leases().isEmpty()
         ? domain.unidentifiedDisks().stream().filter(isDeclaredLocal.negate()).toList()
         : List.of();
-  }
-
-  /** Returns the writable disks for which the guest's record has no lease of their own. */
-  public static List<String> unleased(Domain domain, Predicate<String> isDeclaredLocal) {
-    return guestLease(domain).isPresent()
-        ? domain.olderNetworkNames()
-        : unprotected(domain, isDeclaredLocal);
   }
 
   /** Returns the backing files of the {@link #exclusive} disks. */

@@ -77,7 +77,7 @@ public record RunningGuest(
    * <lease>} in another lockspace may look like the name of a disk's lease.
    */
   private static boolean isDiskLease(LeaseSnapshot lease) {
-    return StoreAddress.hasDiskLeases(lease.where().id().lockspace().toString())
+    return StoreAddress.isStore(lease.where().id().lockspace().toString())
         && LeaseName.is(name(lease));
   }
 

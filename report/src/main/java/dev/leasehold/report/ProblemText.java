@@ -411,8 +411,7 @@ public final class ProblemText {
           new Words(
               (problem.isAlarming() ? "LOST: " : "AT RISK: ") + cause,
               "check the storage, and whether that process is stopped");
-      case GUESTS_STOPPED, ADDITIONAL_STORES, RECORD_FAILS, FOREIGN_FILES, JOURNAL_LOST, OTHER ->
-          new Words(cause);
+      case GUESTS_STOPPED, RECORD_FAILS, FOREIGN_FILES, JOURNAL_LOST, OTHER -> new Words(cause);
     };
   }
 

@@ -18,7 +18,6 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Bounds;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.ha.host.GuestFiles;
 import dev.leasehold.ha.maintenance.DeletedGuests;
@@ -128,7 +127,6 @@ public final class CleanupCommand extends Subcommand {
         givenIoTimeout.map(it -> (int) it.toSeconds()).orElse(files.config().ioTimeout());
     String path = Configuration.directory(leaseDir, files);
     LeaseDirectory store = new LeaseDirectory(path, LeaseDirectory.Origin.NAMED);
-    LeaseDirectories.requireNoAdditionalStores(store);
     CleanupOptions options = new CleanupOptions(age, onlyGone, dryRun);
     CleanupReport report =
         new CleanupRun(files, store.address(), options, ioTimeout, terminal).run();

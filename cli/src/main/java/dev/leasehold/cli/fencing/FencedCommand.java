@@ -106,10 +106,7 @@ public final class FencedCommand extends Subcommand {
   /** Reads the hosts from the storage, or fails. */
   static View readHosts(LeaseDirectory directory, Terminal terminal) throws Failure {
     Reports reports = Reports.fromStorage(directory, terminal);
-    View view = View.of(reports, Detail.HOSTS, LeaseQuery.NOTHING, terminal).requireCurrent();
-    // A host with version 0.4.0 may still renew in an additional store, and so not be off.
-    LeaseDirectories.requireNoAdditionalStores(directory);
-    return view;
+    return View.of(reports, Detail.HOSTS, LeaseQuery.NOTHING, terminal).requireCurrent();
   }
 
   private static LockspaceImage readLockspace(View view) throws Failure {

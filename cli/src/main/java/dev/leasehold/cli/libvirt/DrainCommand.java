@@ -1,20 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
-import dev.leasehold.cluster.state.RecordDirectory;
-import dev.leasehold.cluster.state.Records;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.maintenance.Convergence;
 import dev.leasehold.ha.maintenance.Drain;
 import dev.leasehold.ha.placement.Homes;
 import dev.leasehold.ha.record.GuestRecord;
-import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.time.Duration;
@@ -126,10 +122,7 @@ public final class DrainCommand extends Subcommand {
     return dryRun ? dryRun(host, drain) : host.exclusively(_ -> drain(host, drain));
   }
 
-  /**
-   * Returns the arguments for the drain on another host. They lack its name, because version 0.4.0
-   * does not take it.
-   */
+  /** Returns the arguments for the drain on another host, which drains itself. */
   private List<String> forwardedArguments() {
     List<String> arguments = new ArrayList<>(List.of("drain"));
     if (dryRun) {
@@ -169,7 +162,6 @@ public final class DrainCommand extends Subcommand {
   private static int drain(DrainSite host, Drain drain) throws IOException {
     String name = host.machine().name();
     if (host.store().isPresent()) {
-      adoptFormerDrain(host);
       adoptHomeless(host);
       mark(host, host.machine().id(), true);
       host.printLine(
@@ -210,27 +202,6 @@ public final class DrainCommand extends Subcommand {
     }
   }
 
-  /**
-   * Makes this host the home of the guests that version 0.4.0 has moved off it, if the host was
-   * upgraded during that drain. That version knows no homes, and lists those guests by their UUIDs.
-   */
-  private static void adoptFormerDrain(DrainSite host) throws IOException {
-    Records list = RecordDirectory.readableByAll(StateDirectory.path().resolve("failover/drained"));
-    List<String> moved = list.names("");
-    GuestStore store = host.store().orElseThrow();
-    if (!moved.isEmpty() && store.policy(host.machine().id()).drained()) {
-      for (GuestRecord guest : store.records()) {
-        String uuid = guest.uuid().toString();
-        if (guest.isListed() && moved.contains(uuid) && store.policy(uuid).home().isEmpty()) {
-          HomeCommand.assign(host, guest, host.machine().name());
-        }
-      }
-    }
-    for (String uuid : moved) {
-      list.remove(uuid);
-    }
-  }
-
   /** Records for the other hosts whether a machine is drained. */
   private static void mark(DrainSite host, String machine, boolean isDrained) throws IOException {
     host.store().orElseThrow().change(machine, it -> it.withDrained(isDrained));
@@ -243,7 +214,6 @@ public final class DrainCommand extends Subcommand {
       int _ =
           host.exclusively(
               _ -> {
-                adoptFormerDrain(host);
                 mark(host, host.machineOf(name), false);
                 return ExitCode.OK.number();
               });

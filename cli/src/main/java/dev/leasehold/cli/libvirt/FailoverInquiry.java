@@ -246,9 +246,8 @@ public final class FailoverInquiry {
   }
 
   /**
-   * Names this host's definitions of guests that have run here, and now live on another host.
-   * Version 0.3.0 has left such a definition at each move. A standby definition that has never run
-   * has no log.
+   * Names this host's definitions of guests that have run here, and now live on another host. A
+   * standby definition that has never run has no log.
    */
   private static List<CheckResult> leftovers(FailoverFacts facts, LeaseholdConfig config) {
     String here = config.hostName().orElseGet(HostName::current);

@@ -25,10 +25,7 @@ final class Forwarding {
   /** This variable is set for a forwarded command, which must not be forwarded again. */
   private static final String FORWARDED = "LEASEHOLD_FORWARDED";
 
-  /**
-   * The value of {@link #FORWARDED} if the sender keeps the input open. Version 0.4.0 sends another
-   * value, and closes the input at once.
-   */
+  /** The value of {@link #FORWARDED}, which says that the sender keeps the input open. */
   private static final String WITH_INPUT = "input";
 
   private static final long POLL_MILLIS = 100;
@@ -96,7 +93,7 @@ final class Forwarding {
 
   /** If this command was forwarded, runs an action once its sender is interrupted or gone. */
   static void whenSenderStops(Runnable action) {
-    if (WITH_INPUT.equals(System.getenv(FORWARDED))) {
+    if (isForwarded()) {
       Threads.start(
           "leasehold-sender",
           () -> {

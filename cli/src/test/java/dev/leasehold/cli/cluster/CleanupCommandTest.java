@@ -75,14 +75,6 @@ class CleanupCommandTest {
   }
 
   @Test
-  void nothingIsRemovedWhileTheListOfStoresCannotBeRead() throws Exception {
-    Path records = Files.createDirectories(ground.file(".leasehold"));
-    Files.writeString(records.resolve("store-__LEASEHOLD__" + "0".repeat(32)), "damaged");
-    assertThatThrownBy(() -> run("--older-than", "0")).hasMessageContaining("additional stores");
-    assertThat(exists(gone)).isTrue();
-  }
-
-  @Test
   void nothingIsRemovedWhileTheRecordsOfGuestsCannotBeRead() throws Exception {
     Files.createFile(ground.file("guests"));
     assertThatThrownBy(() -> run("--older-than", "0")).hasMessageContaining("no lease is removed");

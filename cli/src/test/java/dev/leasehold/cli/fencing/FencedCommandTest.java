@@ -5,25 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.console.Failure;
-import dev.leasehold.console.Terminal;
-import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.ondisk.AreaImages;
-import dev.leasehold.ondisk.Geometry;
-import dev.leasehold.ondisk.LockspaceIdentity;
-import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonAnswer;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.hostdaemon.ReportSocket;
-import java.lang.foreign.MemorySegment;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
-import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -51,29 +42,5 @@ class FencedCommandTest {
       Iterator<DaemonAnswer> answers = List.of(mute, partial, last).iterator();
       assertThat(FencedCommand.wholeAnswer(answers::next)).isEqualTo(last);
     }
-  }
-
-  @Test
-  void noHostIsFencedThatMayRenewInAnAdditionalStore() throws Exception {
-    LeaseDirectory leases = new LeaseDirectory(dir.toString(), false);
-    UUID id = new UUID(1, 1);
-    byte[] area = new byte[Geometry.SECTOR_512.alignSize()];
-    AreaImages.lockspace(
-            Name.of(LeaseDirectory.LOCKSPACE),
-            Geometry.SECTOR_512,
-            1,
-            new LockspaceIdentity(id, 1),
-            false)
-        .writeTo(MemorySegment.ofArray(area), 0);
-    Files.write(Path.of(leases.lockspacePath()), area);
-    Terminal terminal = Terminal.ofProcess();
-    assertThat(FencedCommand.readHosts(leases, terminal).hosts()).isEmpty();
-
-    Files.writeString(
-        Files.createDirectories(dir.resolve(".leasehold"))
-            .resolve("store-__LEASEHOLD__" + "0".repeat(32)),
-        "damaged");
-    assertThatThrownBy(() -> FencedCommand.readHosts(leases, terminal))
-        .hasMessageContaining("additional stores");
   }
 }

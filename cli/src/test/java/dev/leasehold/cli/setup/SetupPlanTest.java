@@ -54,7 +54,7 @@ class SetupPlanTest {
     kvm2.answer("-- kvm1 leasehold key export", kvm1.key());
   }
 
-  /** Creates the lockspace as a daemon of version 0.2.0 does. */
+  /** Creates the lockspace in sanlock's format, as a daemon does. */
   private void createOlderSite() throws Exception {
     LeaseholdConfig config = kvm1.site().config();
     Files.createDirectories(Path.of(kvm1.store.path()));

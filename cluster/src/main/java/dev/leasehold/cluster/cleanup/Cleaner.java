@@ -103,7 +103,6 @@ public final class Cleaner {
     Optional<String> disk = disks.of(entry.name(), entry.notedDisk());
     Surveyed found = new Surveyed(entry, disk, KnownDisks.state(disk));
     switch (entry.content()) {
-      case FORWARDING -> {} // A guest may hold the lease that this record stands for.
       case LEASE, HALF_REMOVED -> surveyLease(found);
       case TEMPORARY -> removeLeftover(found, "remains of an incomplete file");
       case UNFINISHED -> removeLeftover(found, "empty: its creation was interrupted");

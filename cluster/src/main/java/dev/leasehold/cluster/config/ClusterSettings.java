@@ -115,7 +115,7 @@ public record ClusterSettings(
     ClusterSettings settings = NONE;
     try {
       for (Key key : KEYS) {
-        settings = settings.with(key, valueIn(fields, key));
+        settings = settings.with(key, fields.find(key.text()));
       }
       ClusterSettings former = NONE.with(Key.WATCHDOG_FIRE_TIMEOUT, fields.find(BEFORE_FAST));
       return new ClusterSettings(
@@ -171,13 +171,6 @@ public record ClusterSettings(
   /** Returns these settings with another serial number. */
   public ClusterSettings withSerial(long number) {
     return new ClusterSettings(values, fireTimeoutBeforeFast, number, mutes);
-  }
-
-  /** Returns these settings without the keys that version 0.4.0 does not know. */
-  public ClusterSettings withoutNewerKeys() {
-    Map<Key, String> known = new HashMap<>(values);
-    known.keySet().removeAll(List.of(Key.RESTART_WAIT, Key.MEMORY_OVERCOMMIT));
-    return new ClusterSettings(known, fireTimeoutBeforeFast, serial, mutes);
   }
 
   /** Returns these settings with other mutes. */
@@ -286,19 +279,6 @@ public record ClusterSettings(
   /** The cluster's {@code isolation_tolerance}; zero if it is unset. */
   public Duration isolation() {
     return Duration.ofSeconds(number(Key.ISOLATION_TOLERANCE).orElse(0));
-  }
-
-  /**
-   * Reads a setting from a record. A record that version 0.4.0 has only read may still have {@code
-   * fast_failover} in place of {@code isolation_tolerance}.
-   */
-  private static Optional<String> valueIn(Fields record, Key key) {
-    Optional<String> value = record.find(key.text());
-    if (value.isPresent() || key != Key.ISOLATION_TOLERANCE) {
-      return value;
-    }
-    String fast = Long.toString(OutagePolicy.FAST_ISOLATION.toSeconds());
-    return record.find("fast_failover").map(flag -> flag.equals("1") ? fast : "0");
   }
 
   /**

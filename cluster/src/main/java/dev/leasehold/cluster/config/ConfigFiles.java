@@ -239,10 +239,6 @@ public final class ConfigFiles {
             place + ": " + name + " is ignored: " + place(key.get()).orElse("") + " overrides it");
       } else if (key.isPresent()) {
         found.put(key.get(), new Found(place, setting.value()));
-      } else if (!original && Key.REMOVED.containsKey(name)) {
-        remarks.add(
-            "%s: %s no longer exists and is ignored (%s); remove the line"
-                .formatted(place, name, Key.REMOVED.get(name)));
       } else if (!original) {
         throw new ConfException(place, unknown(name, false));
       } else if (name.equals(Key.OBSOLETE)) {

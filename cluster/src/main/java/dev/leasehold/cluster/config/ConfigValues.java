@@ -67,7 +67,6 @@ final class ConfigValues {
   }
 
   LeaseholdConfig config() throws ConfException {
-    shortenListOfStores();
     for (Map.Entry<Key, ConfigFiles.Found> one : found.entrySet()) {
       ConfValue value = one.getValue().value();
       KeyType type = one.getKey().type();
@@ -163,21 +162,6 @@ final class ConfigValues {
               .formatted(seconds, fire));
     }
     return seconds;
-  }
-
-  /**
-   * Takes the first path of a list in {@code disk_lease_dir}, but only in the copy that a daemon of
-   * version 0.4.0 has left ({@link LastStart}). The new daemon must be able to start from that
-   * copy, or the running guests would lose their leases.
-   */
-  private void shortenListOfStores() {
-    ConfigFiles.Found setting = found.get(Key.DISK_LEASE_DIR);
-    if (setting != null
-        && setting.value() instanceof ConfValue.Items(List<ConfValue> paths)
-        && !paths.isEmpty()
-        && setting.place().startsWith(LastStart.directory() + "/")) {
-      found.put(Key.DISK_LEASE_DIR, new ConfigFiles.Found(setting.place(), paths.getFirst()));
-    }
   }
 
   /** The address at which a socket or the metrics are served; empty if the key is set to "". */

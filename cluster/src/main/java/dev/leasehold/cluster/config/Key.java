@@ -3,7 +3,6 @@ package dev.leasehold.cluster.config;
 
 import java.util.Arrays;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
@@ -48,16 +47,6 @@ public enum Key {
   NOTIFY_COMMAND(false, KeyType.TEXT),
   METRICS_LISTEN(false, KeyType.TEXT),
   METRICS_NAMES(false, KeyType.TEXT);
-
-  /**
-   * The keys that version 0.4.0 still had, each with what applies now. Such a key gives a warning
-   * and no error, because the daemon must start after an upgrade.
-   */
-  static final Map<String, String> REMOVED =
-      Map.of(
-          "fast_failover", "for a fast failover, set isolation_tolerance to 5",
-          "max_hosts", "a new lease has room for every host that has ever joined",
-          "protect_backing_files", "backing files always have shared leases");
 
   /** An obsolete key that the Augeas lens for sanlock still has, and that the plugin ignores. */
   static final String OBSOLETE = "ignore_readonly_and_shared_disks";

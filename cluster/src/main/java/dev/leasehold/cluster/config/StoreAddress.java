@@ -4,7 +4,6 @@ package dev.leasehold.cluster.config;
 import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
-import java.util.regex.Pattern;
 
 /**
  * Where a lease store is.
@@ -12,7 +11,6 @@ import java.util.regex.Pattern;
  * @param path the absolute path of a directory or a device
  */
 public record StoreAddress(String path) {
-  private static final Pattern ADDITIONAL = Pattern.compile("__LEASEHOLD__[0-9a-f]{32}");
 
   /** The store of the lockspace that has this path. */
   public static StoreAddress ofLockspace(String lockspacePath) {
@@ -22,19 +20,6 @@ public record StoreAddress(String path) {
   /** Whether a lockspace of this name belongs to a lease store, and not to a client of sanlock. */
   public static boolean isStore(String lockspace) {
     return lockspace.equals(LeaseholdConfig.LOCKSPACE);
-  }
-
-  /** Whether a lockspace of this name belongs to an additional store of version 0.4.0. */
-  public static boolean isAdditional(String lockspace) {
-    return ADDITIONAL.matcher(lockspace).matches();
-  }
-
-  /**
-   * Whether the leases in a lockspace of this name protect disks. A guest that was started under
-   * version 0.4.0 keeps its leases in an additional store.
-   */
-  public static boolean hasDiskLeases(String lockspace) {
-    return isStore(lockspace) || isAdditional(lockspace);
   }
 
   /** The path of the lockspace. */

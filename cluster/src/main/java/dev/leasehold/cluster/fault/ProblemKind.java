@@ -180,9 +180,6 @@ public enum ProblemKind {
   /** Failover does not work on this host. */
   FAILOVER_FAILS(Severity.WARNING),
 
-  /** The cluster has additional stores of version 0.4.0, so no new lease is granted. */
-  ADDITIONAL_STORES(Severity.CRITICAL),
-
   /**
    * The storage of a store does not answer, and the guests are kept running by the other hosts'
    * promises to wait.

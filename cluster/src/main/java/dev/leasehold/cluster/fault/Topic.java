@@ -83,7 +83,6 @@ public enum Topic {
           LATE_WRITES,
           IMAGE_DENIED,
           IMAGE_REMOVED,
-          ADDITIONAL_STORES,
           LIBVIRT_SOCKET_LOST,
           LIBVIRT_DENIED ->
           LIBVIRT;

@@ -70,10 +70,8 @@ public record SealedSettings(Records records, Optional<ClusterKey> key) {
       return withoutKey(found.withSerial(0), copy);
     }
     boolean isSealed = isAuthentic(record.get(), key.get());
-    // Version 0.4.0 omits the mutes and the newer keys from a host's local copy of the settings, so
-    // the record in the store is compared with that copy without them.
-    boolean isCopied =
-        found.equals(copy.withMutes(List.of())) || found.withoutNewerKeys().equals(copy);
+    // The mutes are read only from a record that is accepted, so they are not compared.
+    boolean isCopied = found.equals(copy.withMutes(List.of()));
     if (isSealed && (isCopied || found.serial() > copy.serial())) {
       return new Accepted(found.withMutesOf(record.get()), Optional.empty());
     }

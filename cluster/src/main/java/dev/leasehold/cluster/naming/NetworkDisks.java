@@ -44,9 +44,9 @@ public final class NetworkDisks {
 
   private NetworkDisks() {}
 
-  /** Whether a disk is a network disk, or the {@link GuestLease} that stands for such disks. */
+  /** Whether a disk is a network disk. */
   public static boolean is(String disk) {
-    return !disk.startsWith("/") && (ANY.matcher(disk).matches() || GuestLease.is(disk));
+    return !disk.startsWith("/") && ANY.matcher(disk).matches();
   }
 
   /**
@@ -149,7 +149,7 @@ public final class NetworkDisks {
 
   /**
    * Whether other hosts can reach a network disk under its name. They cannot if its server is this
-   * host, and nothing is known of the disks that a {@link GuestLease} stands for.
+   * host.
    */
   static boolean isShared(String disk) {
     Matcher name = ON_SERVERS.matcher(disk);

@@ -234,9 +234,7 @@ final class DirectoryStore extends LeaseStore {
         return Optional.empty();
       }
       LeasePeek peek =
-          isTemporary
-              ? new LeasePeek(Content.TEMPORARY, false, "", "")
-              : LeasePeek.at(leases, name);
+          isTemporary ? new LeasePeek(Content.TEMPORARY, false, "") : LeasePeek.at(leases, name);
       return Optional.of(
           new StoreEntry(
               name,
@@ -255,9 +253,6 @@ final class DirectoryStore extends LeaseStore {
   }
 
   private Content contentOf(LeasePeek peek) {
-    if (StoreAddress.isAdditional(peek.lockspace())) {
-      return Content.FORWARDING;
-    }
     // In a directory without a lockspace, an empty file may be the new image of a disk.
     return peek.content() == Content.UNFINISHED
             && host.typeOf(address.lockspacePath()) != FileType.FILE

@@ -20,10 +20,9 @@ import java.util.Set;
  *
  * @param content what the file seems to be
  * @param owned whether the leader names an owner
- * @param lockspace the lockspace that the leader names, empty if there is none
  * @param disk the path in the last exclusive holder's note, empty if there is none
  */
-record LeasePeek(Content content, boolean owned, String lockspace, String disk) {
+record LeasePeek(Content content, boolean owned, String disk) {
   private static final int SECTOR = 4096;
   private static final int PART = 1 << 16;
 
@@ -37,21 +36,15 @@ record LeasePeek(Content content, boolean owned, String lockspace, String disk) 
       if (head.length == SECTOR) {
         LeaderRecord leader = LeaderRecord.decode(MemorySegment.ofArray(head), 0);
         if (leader.magic() == LeaderRecord.PAXOS_MAGIC) {
-          return new LeasePeek(
-              Content.LEASE,
-              !leader.isFree(),
-              leader.spaceName().toString(),
-              noted(channel, leader));
+          return new LeasePeek(Content.LEASE, !leader.isFree(), noted(channel, leader));
         }
         if (leader.isCleared()) {
-          return new LeasePeek(
-              Content.CLEARED, false, leader.spaceName().toString(), noted(channel, leader));
+          return new LeasePeek(Content.CLEARED, false, noted(channel, leader));
         }
       }
-      return new LeasePeek(
-          isUnfinished(channel) ? Content.UNFINISHED : Content.OTHER, false, "", "");
+      return new LeasePeek(isUnfinished(channel) ? Content.UNFINISHED : Content.OTHER, false, "");
     } catch (OpenDirectory.NotRegularFileException e) {
-      return new LeasePeek(Content.OTHER, false, "", "");
+      return new LeasePeek(Content.OTHER, false, "");
     }
   }
 

@@ -19,10 +19,6 @@ public record StoreEntry(
   public enum Content {
     /** A lease. */
     LEASE,
-    /**
-     * A forwarding record of version 0.4.0, which says that the lease lies in an additional store.
-     */
-    FORWARDING,
     /** A lease whose removal was interrupted, and that must be held again to be removed. */
     HALF_REMOVED,
     /** A lease that was marked for removal. No host can acquire it any more. */

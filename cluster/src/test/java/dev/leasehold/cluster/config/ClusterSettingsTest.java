@@ -4,7 +4,6 @@ package dev.leasehold.cluster.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
 import java.nio.charset.StandardCharsets;
@@ -119,15 +118,5 @@ class ClusterSettingsTest {
     assertThatThrownBy(() -> remember(Key.IO_TIMEOUT, "256"))
         .hasMessageContaining("io_timeout = 256");
     assertThatThrownBy(() -> remember(Key.LEASE_IDENTITY, "name")).hasMessageContaining("expected");
-  }
-
-  @Test
-  void theRecordsThatVersion040HasLeftKeepTheirIsolationTolerance() throws Exception {
-    ClusterSettings fast = ClusterSettings.of(new Fields().put("fast_failover", "1"));
-    Fields raised = fast.withIsolation(Optional.of("600")).fields().put("fast_failover", "0");
-
-    assertThat(fast.isolation()).hasSeconds(5);
-    assertThat(fast.fields().keys()).containsExactly("isolation_tolerance");
-    assertThat(ClusterSettings.of(raised).isolation()).hasSeconds(600);
   }
 }

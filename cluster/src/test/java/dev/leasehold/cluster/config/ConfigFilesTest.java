@@ -224,18 +224,6 @@ class ConfigFilesTest {
         .hasMessage("l.conf:2: " + message);
   }
 
-  @ParameterizedTest
-  @CsvSource({"fast_failover, 1", "max_hosts, 10", "protect_backing_files, 0"})
-  void aKeyOfThePreviousVersionIsIgnoredWithAWarning(String key, int value) throws ConfException {
-    ConfigFiles files = read(key + " = " + value + "\nhost_id = 3", "");
-    assertThat(files.config()).isEqualTo(config("host_id = 3"));
-    assertThat(files.remarks())
-        .singleElement()
-        .asString()
-        .startsWith("l.conf:1: " + key + " no longer exists")
-        .endsWith("remove the line");
-  }
-
   /** The file is libvirt's, and a new libvirt has new keys. */
   @Test
   void anUnknownKeyInTheOriginalsFileIsRemarked() throws ConfException {
@@ -294,13 +282,4 @@ class ConfigFilesTest {
         .hasMessageContaining("io_timeout belongs in leasehold.conf");
   }
 
-  @Test
-  void anUpgradedDaemonCanStartFromACopyWithAListOfStores() throws ConfException {
-    ConfFile copy =
-        ConfFile.parse(
-            LastStart.copyOf(ConfigFiles.LEASEHOLD).toString(),
-            "disk_lease_dir = ['/a', '/b']".getBytes(StandardCharsets.UTF_8));
-    assertThat(ConfigFiles.of(copy, ConfFile.empty("q.conf")).config().diskLeaseDir())
-        .isEqualTo("/a");
-  }
 }

@@ -69,13 +69,6 @@ class SealedSettingsTest {
     assertThat(host.acceptedOver(copy).settings()).isEqualTo(copy);
   }
 
-  @Test
-  void anUpgradedHostTakesTheKeysThatItsOldDaemonHasLeftOut() throws Exception {
-    ClusterSettings wanted = ON.with(Key.MEMORY_OVERCOMMIT, Optional.of("150"));
-    ClusterSettings set = host.change(ON, wanted, Instant.EPOCH);
-    assertThat(host.acceptedOver(ON.withSerial(set.serial())).settings()).isEqualTo(set);
-    assertRefused(ON.withSerial(set.serial() + 1), "older");
-  }
 
   @Test
   void aMuteCountsOnlyInTheNewestSealedRecord() throws Exception {

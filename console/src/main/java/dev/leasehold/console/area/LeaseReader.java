@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.area;
 
-import dev.leasehold.cluster.AdditionalStores;
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.disk.DiskLeaseNames;
 import dev.leasehold.console.disk.LeaseDirectory;
@@ -58,9 +56,6 @@ public record LeaseReader(LeaseDirectory directory, Storage storage) {
       throws Failure, LeaseException {
     if (leader.isCleared()) {
       return unheld(name, true, Optional.empty());
-    }
-    if (StoreAddress.isAdditional(leader.spaceName().toString())) {
-      return damaged(name, AdditionalStores.FORWARDED);
     }
     leader.verifyPaxos(Name.of(LeaseDirectory.LOCKSPACE), Name.of(name), 0);
     Geometry geometry = Geometry.ofLeader(leader.flags(), leader.sectorSize());

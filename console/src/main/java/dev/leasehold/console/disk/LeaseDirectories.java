@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.disk;
 
-import dev.leasehold.cluster.AdditionalStores;
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LastStart;
-import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Faults;
-import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.storage.Storage;
@@ -148,23 +145,6 @@ public final class LeaseDirectories {
         throw Faults.of(e);
       }
       throw new Failure(ExitCode.NO_INPUT, missing(directory, e), e);
-    }
-  }
-
-  /**
-   * Fails if the cluster has additional stores of version 0.4.0. A user who may not read their list
-   * passes, because the forwarding records still refuse each disk whose lease lies elsewhere.
-   */
-  public static void requireNoAdditionalStores(LeaseDirectory directory) throws Failure {
-    AdditionalStores stores = new AdditionalStores(HostPorts.system(), directory.store());
-    try {
-      stores.refresh();
-    } catch (LeaseFailure e) {
-      throw new Failure(ExitCode.IO_ERROR, Printable.line(e.message()), e);
-    }
-    Optional<String> refusal = stores.refusal();
-    if (refusal.isPresent()) {
-      throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(refusal.get()));
     }
   }
 

@@ -322,19 +322,6 @@ public interface Leases {
   /** Sets the guard that is asked before a missing lease is created. Its objection is an EPERM. */
   void guardCreation(CreationGuard guard);
 
-  /** A condition for new leases that the engine cannot judge itself. */
-  @FunctionalInterface
-  interface Admission {
-    /** Fails if no new lease may be granted now. May block on storage. */
-    void admit() throws LeaseException;
-  }
-
-  /**
-   * Sets the condition that is checked before a holder gets a new lease in a lockspace. Leases that
-   * are held, resumed or adopted are not affected.
-   */
-  void admitBy(Name lockspace, Admission admission);
-
   // ---- the engine as a whole ----
 
   /** All holders and leases at one moment. */

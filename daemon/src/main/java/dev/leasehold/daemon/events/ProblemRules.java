@@ -126,7 +126,6 @@ public final class ProblemRules {
           STORE_NOT_SHARED,
           LEASES_HIDDEN,
           OUTAGE_NOT_SURVIVED,
-          ADDITIONAL_STORES,
           RECORD_FAILS,
           FAILOVER_FAILS,
           DEFINITION_NOT_KEPT,

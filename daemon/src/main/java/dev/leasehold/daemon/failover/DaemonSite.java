@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
-import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.ParsedFiles;
@@ -37,7 +36,6 @@ final class DaemonSite implements Ports.DaemonPort {
   private final DaemonContext context;
   private final LeaseholdConfig config;
   private final HostFitness fitness;
-  private final Cluster cluster;
 
   /** This host's copy of the cluster's settings. */
   private final Records memory;
@@ -48,11 +46,10 @@ final class DaemonSite implements Ports.DaemonPort {
   private volatile RestartPolicy haDefault;
   private volatile FailoverService.Fencing fence = (_, _) -> {};
 
-  DaemonSite(DaemonContext context, LeaseholdConfig config, HostFitness fitness, Cluster cluster) {
+  DaemonSite(DaemonContext context, LeaseholdConfig config, HostFitness fitness) {
     this.context = context;
     this.config = config;
     this.fitness = fitness;
-    this.cluster = cluster;
     Path directory = context.environment().stateDirectory().resolve(ClusterSettings.MEMORY);
     this.memory = RecordDirectory.readableByAll(directory);
     this.copyFile = directory.resolve(ClusterSettings.RECORD);
@@ -93,7 +90,7 @@ final class DaemonSite implements Ports.DaemonPort {
 
   @Override
   public Optional<FailoverObstacle> obstacle() {
-    return cluster.leaseRefusal().map(FailoverObstacle::of).or(fitness::obstacle);
+    return fitness.obstacle();
   }
 
   @Override

@@ -141,7 +141,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
     this.readWanted = context.tasks().newSignal();
     this.checkWanted = context.tasks().newSignal();
     this.offerWanted = context.tasks().newSignal();
-    this.site = new DaemonSite(context, config, fitness, cluster.cluster());
+    this.site = new DaemonSite(context, config, fitness);
   }
 
   @Override

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.journal;
 
-import dev.leasehold.cluster.AdditionalStores;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.FailureMessages;
@@ -110,10 +108,6 @@ public final class LostJournal {
       fault = Optional.of(FailureMessages.describe(e));
     }
     String why = fault.orElse(journal + " is missing");
-    if (guarded && leases.isPresent() && leases.get().hasAdditionalStores()) {
-      // A journal without the leases there would leave their guests running after they expire.
-      throw DaemonRecovery.unknownHolders(why + ", and the cluster has additional stores");
-    }
     Optional<String> lines = Optional.empty();
     if (leases.isPresent() && (fault.isEmpty() || !hasUnrecoverableState(journal))) {
       lines = leases.get().rebuilt();
@@ -241,16 +235,6 @@ public final class LostJournal {
             .validUntil(validUntil),
         ResetKind.NONE,
         Optional.empty());
-  }
-
-  private boolean hasAdditionalStores() throws IOException {
-    AdditionalStores stores = new AdditionalStores(HostPorts.system(state), directory.store());
-    try {
-      stores.refresh();
-    } catch (LeaseFailure e) {
-      throw new IOException(e.message(), e);
-    }
-    return stores.refusal().isPresent();
   }
 
   /** A lease that this host holds, according to its file. */

@@ -317,10 +317,6 @@ public final class LibvirtService implements Service {
         .ifPresent(report::addProblem);
     leases.problems().forEach(leaseProblem -> report.addProblem(problemOf(leaseProblem)));
     cluster
-        .leaseRefusal()
-        .map(ProblemKind.ADDITIONAL_STORES.problem()::because)
-        .ifPresent(report::addProblem);
-    cluster
         .recordFaults()
         .forEach(cause -> report.addProblem(ProblemKind.RECORD_FAILS.problem().because(cause)));
     reportUnprotectedHosts(report);

@@ -89,7 +89,7 @@ class EventFileTest {
   }
 
   @Test
-  void theEventsOfVersion040AreKept() throws Exception {
+  void eventsOfKindsThatNoLongerExistAreKept() throws Exception {
     Path path = dir.resolve("events");
     String old =
         """

@@ -145,15 +145,7 @@ final class TestHost implements AutoCloseable {
             "recordedDisks",
             Map.of(uuid, List.of(disk)),
             "hostLoads",
-            List.of(
-                new HostLoad(
-                    "kvm2",
-                    false,
-                    false,
-                    true,
-                    Optional.of(9L),
-                    Optional.of(1L),
-                    Optional.empty())),
+            List.of(new HostLoad("kvm2", false, false, true, 9, 1, Optional.empty())),
             "guestsReadAt",
             Optional.of(context.clock().bootNanos() - Duration.ofSeconds(1000).toNanos())));
   }

@@ -43,8 +43,6 @@ public record GuestNote(
     UNKNOWN(End.ON_PURPOSE),
     CRASHED(End.CRASHED),
     HOST_SHUTDOWN(End.HOST_SHUTDOWN),
-    /** Version 0.4.0 has stopped the guest, because it lost an additional store. */
-    STORE_LOST(End.STORE_LOST),
     /** This host has stopped the guest, because it lost the lease store. */
     LEASES_LOST(End.NONE);
 

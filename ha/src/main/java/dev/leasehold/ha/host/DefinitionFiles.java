@@ -191,16 +191,12 @@ public final class DefinitionFiles implements LocalDefinitions {
     boolean hasSameDisks =
         keptXml
             .flatMap(GuestFiles::parse)
-            .map(DefinitionFiles::disksOf)
-            .equals(domain.map(DefinitionFiles::disksOf));
+            .map(GuestDisks::exclusive)
+            .equals(domain.map(GuestDisks::exclusive));
     return Optional.of(
         new RecordWithArchive(
             hasSameDisks ? record : record.withDisksOf(domain.get()),
             kept.archive().withDefinition(xml)));
-  }
-
-  private static List<List<String>> disksOf(Domain domain) {
-    return List.of(GuestDisks.exclusive(domain), domain.olderNetworkNames());
   }
 
   @Override

@@ -102,12 +102,9 @@ public record DiskSuccession(GuestRecord record) {
 
   /** The disks that a definition alone writes to, under the names that the record has for them. */
   private Stream<String> namesInRecord(Domain domain) {
-    if (record.guest().unleased().isEmpty()) {
-      return GuestDisks.leased(domain).stream().filter(it -> !it.shared()).map(DomainDisk::path);
-    }
-    return Stream.of(
-            GuestDisks.exclusive(domain), domain.olderNetworkNames(), domain.unidentifiedDisks())
-        .flatMap(List::stream);
+    List<String> unleased =
+        record.guest().unleased().isEmpty() ? List.of() : domain.unidentifiedDisks();
+    return Stream.concat(GuestDisks.exclusive(domain).stream(), unleased.stream());
   }
 
   private String changeOfDisks(String name, List<String> coming) {

@@ -399,7 +399,7 @@ public final class HostInventory {
                     it.file(),
                     Stream.of(
                             it.file().disks(),
-                            GuestDisks.unleased(it.domain(), _ -> false),
+                            GuestDisks.unprotected(it.domain(), _ -> false),
                             it.domain().unresolvedVolumes())
                         .flatMap(List::stream)
                         .toList(),

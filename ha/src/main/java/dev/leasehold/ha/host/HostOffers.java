@@ -73,16 +73,16 @@ public final class HostOffers {
             || last.filter(it -> it.keys().equals(keys) && it.member().equals(me.get())).isEmpty();
     // The memory of an arriving guest is published with the verdict which says that it arrives.
     // Otherwise the failover check would count that guest twice.
-    Optional<Long> committed = Optional.of(guests.committedMemory());
+    long committed = guests.committedMemory();
     List<Integer> agents = guests.connectedAgents();
     if (isDue
         || last.filter(it -> it.verdicts().equals(verdicts) && it.obstacle().equals(obstacle))
-            .filter(it -> it.room().committed().equals(committed) || guests.isAnyStarting())
+            .filter(it -> it.room().committed() == committed || guests.isAnyStarting())
             .filter(it -> it.agents().equals(agents))
             .isEmpty()) {
       HostInventory host = new HostInventory();
       MemoryCapacity room =
-          MemoryCapacity.of(ports.settings().restarts(), host.installedMemory(), committed.get());
+          MemoryCapacity.of(ports.settings().restarts(), host.installedMemory(), committed);
       Offer offer =
           new Offer(
               ports.settings().machine(),

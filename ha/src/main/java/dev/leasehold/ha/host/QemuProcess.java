@@ -124,14 +124,12 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
 
   /**
    * Leaves out the files of a backup, which are no disks of the guest, and the external data files
-   * of qcow2 images, for which the leases of those images stand. A lease element of version 0.2.0
-   * stands for the network disks in the same way.
+   * of qcow2 images, for which the leases of those images stand.
    */
   @Override
   public List<RecordedLease> neededForRestart(List<RecordedLease> held) {
     return held.stream()
         .filter(it -> !status().backupFiles().contains(it.disk()) && !files.isDataFile(it.disk()))
-        .filter(it -> !GuestDisks.isRecordedAsGuestLease(files.domain(), it.disk()))
         .toList();
   }
 
@@ -177,7 +175,7 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
         definition,
         files.memory(),
         disks(),
-        GuestDisks.unleased(files.domain(), config.localDisks()::declares),
+        GuestDisks.unprotected(files.domain(), config.localDisks()::declares),
         below(),
         before.map(record -> record.leftFor(disks())).orElse(List.of()),
         new DiskIdentities(leaseDirectory()).of(files.domain(), known),

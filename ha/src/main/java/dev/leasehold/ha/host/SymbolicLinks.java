@@ -102,8 +102,8 @@ final class SymbolicLinks {
   }
 
   /**
-   * Whether a path may have links that its record lacks. The records of version 0.3.0 lack root's
-   * links in this host's exports.
+   * Whether a path may have links that its record lacks. A record may lack root's links in this
+   * host's exports, and only a start by hand adds a link to a record.
    */
   private boolean isAllowed(PathLinks now, Optional<PathLinks> recorded, OptionalInt qemu) {
     BiPredicate<Path, Integer> needsNoRecord =

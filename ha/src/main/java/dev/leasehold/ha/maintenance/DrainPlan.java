@@ -136,17 +136,15 @@ final class DrainPlan {
 
   /**
    * Subtracts from a host's room the guests that any drain has brought to it since it published its
-   * offer. An offer of version 0.4.0 does not say what it has counted, so its time decides.
+   * offer.
    */
   private static Offer minusArrivals(Offer offer, FailoverFacts facts, long unpublished) {
-    Optional<Long> counted = offer.room().committed();
     long recorded =
         facts.running().stream()
             .filter(guest -> guest.run().machine().equals(offer.machine()))
-            .filter(guest -> counted.isPresent() || guest.run().since().isAfter(offer.at()))
             .mapToLong(guest -> guest.guest().memory())
             .sum();
-    long arrived = Math.max(0, recorded + unpublished - counted.orElse(0L));
+    long arrived = Math.max(0, recorded + unpublished - offer.room().committed());
     return offer.withRoom(offer.room().less(arrived, Optional.empty()));
   }
 

@@ -242,7 +242,7 @@ public final class GuestMover {
     if (record().isEmpty() || (parkedFor(_ -> true).isEmpty() && !hasSnapshotFiles())) {
       return Optional.empty();
     }
-    if (offerOf(host).filter(Offer::restoresSnapshots).isEmpty()) {
+    if (offerOf(host).isEmpty()) {
       return Optional.of("host " + host + " cannot take the list of its snapshots");
     }
     String request = ParkingRequests.OF_HOST.make(uuid, (int) ProcessHandle.current().pid());

@@ -136,11 +136,9 @@ public record Mobility(
   Optional<String> obstacleOfSnapshots(Optional<Offer> host) {
     return clause(
             Limit.SNAPSHOTS,
-            "libvirt does not migrate a guest that has snapshots, and "
-                + host.map(
-                        it -> "Leasehold on host " + it.host() + " is too old to take their list")
-                    .orElse("their list moves only with a record of the guest, to a host with HA"))
-        .filter(_ -> host.filter(Offer::restoresSnapshots).isEmpty());
+            "libvirt does not migrate a guest that has snapshots, and their list moves only with"
+                + " a record of the guest, to a host with HA")
+        .filter(_ -> host.isEmpty());
   }
 
   /** Says why another host might not be able to start the guest from its definition alone. */

@@ -17,7 +17,7 @@ import java.util.TreeMap;
  * status page may use the name in a link or a command.
  *
  * @param awaitsFencing whether a guest waits for the confirmation that this host is off
- * @param memoryMib the memory for all guests of the host; empty if it has version 0.4.0
+ * @param memoryMib the memory for all guests of the host
  * @param usedMib how much of that memory its guests have
  * @param worstLoss empty if no guest would fail over to this host
  */
@@ -26,8 +26,8 @@ public record HostLoad(
     boolean alive,
     boolean drained,
     boolean awaitsFencing,
-    Optional<Long> memoryMib,
-    Optional<Long> usedMib,
+    long memoryMib,
+    long usedMib,
     Optional<WorstLoss> worstLoss) {
 
   /**
@@ -58,11 +58,11 @@ public record HostLoad(
     }
     Map<String, HostLoad> hosts = new TreeMap<>();
     for (Offer offer : facts.offers().stream().sorted(Comparator.comparing(Offer::at)).toList()) {
-      Optional<Long> used = offer.room().committed();
+      long used = offer.room().committed();
       Optional<WorstLoss> worst =
           arrivals.getOrDefault(offer.machine(), Map.of()).entrySet().stream()
               .max(Map.Entry.comparingByValue())
-              .flatMap(from -> used.map(it -> new WorstLoss(from.getKey(), it + from.getValue())));
+              .map(from -> new WorstLoss(from.getKey(), used + from.getValue()));
       hosts.put(
           offer.host(),
           new HostLoad(

@@ -208,7 +208,7 @@ public record Definition(
         .put("autostart", autostart)
         .put("marked", hasAutostartThere)
         .put("presence", presence)
-        .put("home", definedOn) // Version 0.4.0 needs this key, which is not about a Home.
+        .put("home", definedOn) // This key is not about a Home.
         .putAll("deleted", deleted.stream().toList())
         .putAll("hardware", hardware.parts())
         .put("defined", written)

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.record;
 
-import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.client.Halt;
@@ -28,7 +27,7 @@ import java.util.stream.Stream;
  *     so far
  * @param starter the host that is trying to start the guest, or that has died in that attempt
  * @param firmware the run that has written the guest's UEFI variables and TPM state; empty if the
- *     guest has never had either, or if version 0.2.0 has written the record
+ *     guest has never had either, or if the record does not name that run
  */
 public record GuestRecord(
     Traits guest,
@@ -58,9 +57,7 @@ public record GuestRecord(
    *     suspended it
    * @param memory the guest's declared memory in MiB; 0 if it has huge pages
    * @param disks the disks that only this guest writes to
-   * @param unleased the writable disks that have no lease of their own: those that can have none,
-   *     and the network disks of a guest that has a {@link GuestLease} or runs on a host of version
-   *     0.2.0
+   * @param unleased the writable disks that no lease protects
    * @param below the images that its disks are based on
    * @param former the disks that it had earlier, the latest first
    * @param identities what its disks, directories and media were on its host
@@ -261,7 +258,7 @@ public record GuestRecord(
     ON_PURPOSE,
     /**
      * The host has stopped the guest because it lost the lease store. Only that host's own note of
-     * an outage has this end. Version 0.4.0 also recorded it after the loss of an additional store.
+     * an outage has this end.
      */
     STORE_LOST,
     /** QEMU has crashed, or a signal that libvirt did not send has ended it. */
@@ -321,7 +318,7 @@ public record GuestRecord(
 
   /** Whether leases protect all that the guest writes to. */
   public boolean isProtected() {
-    return guest.unleased().isEmpty() || leases.stream().anyMatch(it -> GuestLease.is(it.disk()));
+    return guest.unleased().isEmpty();
   }
 
   /** The guest's restarts in the hour before {@code now}, the oldest first. */
@@ -443,8 +440,8 @@ public record GuestRecord(
   }
 
   /**
-   * Returns {@link #firmware}, or else the version that follows from the run. Version 0.2.0 saved
-   * the state together with the end of a run, unless a file could not be copied.
+   * Returns {@link #firmware}, or else the version that follows from the run. A record without that
+   * field has got its state together with the end of the run, unless a file could not be copied.
    */
   public FirmwareVersion firmwareVersion() {
     return firmware.orElseGet(
@@ -474,7 +471,7 @@ public record GuestRecord(
             guest.definition().withUnplugged(List.of()),
             guest.memory(),
             disks,
-            GuestDisks.unleased(defined, disk -> !guest.unleased().contains(disk)),
+            GuestDisks.unprotected(defined, disk -> !guest.unleased().contains(disk)),
             GuestDisks.belowExclusive(defined),
             leftFor(disks),
             guest.identities(),

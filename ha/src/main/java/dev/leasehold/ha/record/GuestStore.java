@@ -141,14 +141,6 @@ public final class GuestStore implements GuestRecords {
       return at.plus(FRESH).isAfter(now);
     }
 
-    /**
-     * Whether the host knows {@link GuestArchive#PARKED}. Version 0.4.0 does not, and is recognised
-     * by an offer that lacks the host's total memory.
-     */
-    public boolean restoresSnapshots() {
-      return room.total().isPresent();
-    }
-
     /** Returns this offer with another amount of free memory. */
     public Offer withRoom(MemoryCapacity left) {
       return new Offer(machine, host, member, at, left, fences, verdicts, keys, obstacle, agents);
@@ -492,9 +484,7 @@ public final class GuestStore implements GuestRecords {
       throws DamagedRecordException {
     Fields fields = GUEST_KIND.decode(head);
     GuestRecord record = parse(fields);
-    long serial =
-        SerialMemory.serialIn(fields)
-            .orElseThrow(() -> new DamagedRecordException("it has no serial number"));
+    long serial = SerialMemory.serialIn(fields);
     if (prior.seen().outdates(record, serial)) {
       throw new DamagedRecordException(
           ("this host has seen a newer record of guest %s, so an old one was put back (a start by"
@@ -515,10 +505,9 @@ public final class GuestStore implements GuestRecords {
     Optional<UnfitReason> unfit = UnfitReason.parse(head.text("unfit"));
     for (Fields lease : head.items("lease")) {
       if (lease.find("store").isPresent()) {
+        // A stopped guest keeps its record, which may name a store that the cluster no longer has.
         // The version of this lease says nothing about a lease of the same name in the lease store.
-        unfit =
-            Optional.of(
-                UnfitReason.ofDisk("it had a lease in an additional store of version 0.4.0"));
+        unfit = Optional.of(UnfitReason.ofDisk("it had a lease in a lease store that was removed"));
       } else {
         held.add(
             new RecordedLease(
@@ -639,8 +628,7 @@ public final class GuestStore implements GuestRecords {
     }
     Fields fields = OFFER_KIND.decode(head.get());
     Offer offer = offerOf(fields);
-    // A host that has been off since version 0.2.0 has left an offer without a serial number.
-    long serial = SerialMemory.serialIn(fields).orElse(0L);
+    long serial = SerialMemory.serialIn(fields);
     if (serial < offerSerials.getOrDefault(name, 0L)) {
       throw new DamagedRecordException("it is older than an offer that this host has seen");
     }
@@ -655,7 +643,7 @@ public final class GuestStore implements GuestRecords {
         offer.get("member", GuestStore::member),
         offer.get("at", StoredTime::parse),
         new MemoryCapacity(
-            offer.find("total_room", Long::parseLong),
+            offer.get("total_room", Long::parseLong),
             offer.get("room", Long::parseLong),
             offer.all("huge_pages", HugePages::parse)),
         offer.get("fences", Boolean::parseBoolean),
@@ -673,12 +661,12 @@ public final class GuestStore implements GuestRecords {
             .put("host", offer.host())
             .put("member", text(offer.member()))
             .put("at", offer.at())
+            .put("total_room", offer.room().total())
             .put("room", offer.room().memory())
             .putAll("huge_pages", offer.room().hugePages().stream().map(HugePages::text).toList())
             .put("fences", offer.fences())
             .putAll("agent", offer.agents().stream().map(String::valueOf).toList())
             .putAll("keys", offer.keys());
-    offer.room().total().ifPresent(total -> fields.put("total_room", total.toString()));
     offer.verdicts().putInto(fields);
     offer.obstacle().ifPresent(obstacle -> fields.put("unfit", obstacle.message()));
     SealedFiles files = files();

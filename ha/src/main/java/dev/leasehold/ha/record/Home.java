@@ -20,7 +20,7 @@ import java.util.UUID;
  * @param overridden the id of the assignment that the guest had when a person last moved it
  */
 public record Home(Optional<String> host, Optional<UUID> overridden) {
-  /** The home in a guest's first record, and in a record that version 0.4.0 has written. */
+  /** The home in a guest's first record, and in a record that names none. */
   public static final Home PRESENT_HOST = new Home(Optional.empty(), Optional.empty());
 
   /** The home that an administrator has named, with a random id. */

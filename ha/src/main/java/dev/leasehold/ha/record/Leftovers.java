@@ -18,7 +18,7 @@ import java.util.TreeMap;
  * a definition that an administrator has edited or made since is no leftover. Immutable.
  *
  * @param present that time for the definition on the host of the recorded run; empty if there is
- *     none, or if version 0.3.0 has written the record
+ *     none, or if the record does not say
  * @param byMachine that time for each host that is to remove its definition, or has removed it
  */
 public record Leftovers(Optional<Instant> present, Map<String, Instant> byMachine) {

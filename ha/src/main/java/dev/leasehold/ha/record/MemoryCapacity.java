@@ -9,19 +9,19 @@ import java.util.Optional;
  * The memory that a host has for guests. A failover, the failover check and a drain all count by
  * the rule in {@link #of}.
  *
- * @param total the MiB for all guests together; empty in an offer of version 0.4.0
+ * @param total the MiB for all guests together
  * @param memory the MiB that are left for further guests; negative if the host has too many
  * @param hugePages the free huge pages of each size
  */
-public record MemoryCapacity(Optional<Long> total, long memory, List<HugePages> hugePages) {
+public record MemoryCapacity(long total, long memory, List<HugePages> hugePages) {
   /** Copies the list. */
   public MemoryCapacity {
     hugePages = List.copyOf(hugePages);
   }
 
-  /** Creates the capacity of a host whose total is not known. */
+  /** Creates the capacity of a host that has no guests. */
   public MemoryCapacity(long memory, List<HugePages> hugePages) {
-    this(Optional.empty(), memory, hugePages);
+    this(memory, memory, hugePages);
   }
 
   /**
@@ -33,12 +33,12 @@ public record MemoryCapacity(Optional<Long> total, long memory, List<HugePages> 
    */
   public static MemoryCapacity of(RestartPolicy policy, long installed, long committed) {
     long total = Math.max(0, installed - policy.reserve()) * policy.overcommit() / 100;
-    return new MemoryCapacity(Optional.of(total), total - committed, List.of());
+    return new MemoryCapacity(total, total - committed, List.of());
   }
 
-  /** Returns the declared memory of the host's guests in MiB, if the total is known. */
-  public Optional<Long> committed() {
-    return total.map(all -> all - memory);
+  /** Returns the declared memory of the host's guests in MiB. */
+  public long committed() {
+    return total - memory;
   }
 
   /** Returns this capacity with other free huge pages. */

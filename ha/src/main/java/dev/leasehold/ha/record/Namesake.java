@@ -3,7 +3,6 @@ package dev.leasehold.ha.record;
 
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
-import dev.leasehold.cluster.naming.GuestLease;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -66,8 +65,7 @@ public record Namesake(
       return Kind.HAS_RUN;
     }
     // A playbook does not know of the disks and the snapshots that the guest has got since.
-    List<String> written = withoutGuestLease(disks.stream());
-    if (written.isEmpty() || !imagesOf(guest).containsAll(written)) {
+    if (disks.isEmpty() || !imagesOf(guest).containsAll(disks)) {
       return Kind.OTHER_DISKS;
     }
     if (hasSavedMemory) {
@@ -81,16 +79,12 @@ public record Namesake(
   }
 
   private static List<String> disksOf(GuestRecord record) {
-    return withoutGuestLease(
-        Stream.concat(record.guest().disks().stream(), record.guest().unleased().stream()));
+    return Stream.concat(record.guest().disks().stream(), record.guest().unleased().stream())
+        .toList();
   }
 
   private static List<String> imagesOf(GuestRecord record) {
     return Stream.concat(disksOf(record).stream(), record.guest().below().stream()).toList();
-  }
-
-  private static List<String> withoutGuestLease(Stream<String> names) {
-    return names.filter(it -> !GuestLease.is(it)).toList();
   }
 
   /** Says why the guest cannot come to this host; empty if this namesake is harmless. */

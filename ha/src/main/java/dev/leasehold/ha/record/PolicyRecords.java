@@ -50,26 +50,12 @@ final class PolicyRecords {
     }
     Fields fields = KIND.decode(head.get());
     Policy policy = Policy.of(fields);
-    Optional<Long> written = SerialMemory.serialIn(fields);
-    long serial = written.isPresent() ? written.get() : serialOfUnnumbered(policy, copy);
+    long serial = SerialMemory.serialIn(fields);
     if (copy.isPresent() && serial < copy.get().serial()) {
       throw new DamagedRecordException("it is older than a policy that this host has seen");
     }
     remember(files, name, new Copy(serial, policy));
     return Optional.of(policy);
-  }
-
-  /**
-   * Gives a serial number to a policy that nobody has changed since version 0.2.0. Nothing in such
-   * a policy tells its age, so it never replaces one that this host has seen.
-   */
-  private static long serialOfUnnumbered(Policy policy, Optional<Copy> copy)
-      throws DamagedRecordException {
-    if (copy.isPresent() && !copy.get().policy().equals(policy)) {
-      throw new DamagedRecordException(
-          "it has no serial number, so it may be an old policy that was put back");
-    }
-    return copy.map(Copy::serial).orElse(0L);
   }
 
   /**

@@ -9,7 +9,7 @@ import dev.leasehold.ondisk.LastWriter;
  * Names one QEMU process of a host. The pid alone does not, because pids repeat after a boot.
  *
  * @param startTicks the start time of the process in clock ticks since the boot; 0 if it is not
- *     known, as in the records of version 0.3.0
+ *     known
  */
 public record RunId(int pid, long startTicks) {
 

@@ -99,14 +99,14 @@ final class SerialMemory {
   }
 
   /**
-   * The serial number of a sealed record; empty if the record has none.
+   * The serial number of a sealed record.
    *
-   * @throws DamagedRecordException if the number is absurd, because no later record could exceed
-   *     the highest possible number
+   * @throws DamagedRecordException if the number is missing, or is so high that no later record
+   *     could exceed it
    */
-  static Optional<Long> serialIn(Fields record) throws DamagedRecordException {
-    Optional<Long> serial = record.find("serial", Long::parseLong);
-    if (serial.isPresent() && serial.get() > serialAt(Instant.now().plus(CENTURY))) {
+  static long serialIn(Fields record) throws DamagedRecordException {
+    long serial = record.get("serial", Long::parseLong);
+    if (serial > serialAt(Instant.now().plus(CENTURY))) {
       throw new DamagedRecordException("its serial number is impossible");
     }
     return serial;

@@ -281,7 +281,6 @@ public final class Verdicts {
   public static Verdicts in(Fields offer) throws DamagedRecordException {
     Map<Long, FailoverObstacle> obstacles = new HashMap<>();
     for (Fields item : offer.items("obstacle")) {
-      // Version 0.4.0 neither writes nor reads this key, so it knows only vetoes.
       boolean isDoubt = item.all("doubt").contains("true");
       FailoverObstacle obstacle =
           new FailoverObstacle(item.text("cause"), item.text("remedy"), isDoubt);

@@ -260,7 +260,7 @@ class GuestMachineTest {
     assertStaysDown(GuestReason.LOST_UNRECORDED);
   }
 
-  /** A destination of version 0.4.0 takes its share by a ballot, as a backup does. */
+  /** A destination may take its share by a ballot, as a backup does. */
   @Test
   void aDeadSharerOfAStoppedGuestIsAnAlarmUnlessItsNoteNamesAnotherHolder() {
     record = record.ended(End.ON_PURPOSE);

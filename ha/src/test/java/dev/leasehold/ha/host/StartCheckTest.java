@@ -404,7 +404,7 @@ class StartCheckTest implements Capabilities {
     RestartPolicy policy =
         new RestartPolicy(RestartPolicy.Scope.ALL, List.of(), Duration.ZERO, 1024, 150, false);
     assertThat(MemoryCapacity.of(policy, new HostInventory(root).installedMemory(), 9000))
-        .isEqualTo(new MemoryCapacity(Optional.of(9216L), 216, List.of()));
+        .isEqualTo(new MemoryCapacity(9216, 216, List.of()));
   }
 
   @Test

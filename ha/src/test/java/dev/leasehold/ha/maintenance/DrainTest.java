@@ -155,7 +155,7 @@ class DrainTest implements Drain.DrainPort {
   void anArrivalCountsOnceWhetherOrNotTheOfferHasIt(long counted) throws IOException {
     records.put("arrived", arrived(SampleRecords.of("arrived", 80, "", 0), 2));
     policies.put("m3", Policy.DEFAULT.withDrained(true));
-    capacity = total -> new MemoryCapacity(Optional.of(total), total - counted, List.of());
+    capacity = total -> new MemoryCapacity(total, total - counted, List.of());
     runs("a", 20);
     runs("b", 1);
     assertThat(foretold(false).getLast()).startsWith("b stays");
@@ -183,7 +183,6 @@ class DrainTest implements Drain.DrainPort {
 
   @Test
   void aGuestWithSnapshotsMigratesOnlyIfARecordCarriesThemAll() throws IOException {
-    capacity = room -> new MemoryCapacity(Optional.of(room), room, List.of());
     runs("a", 1);
     runs("b", 1);
     runsWithoutLeases("c", 1);
@@ -212,16 +211,12 @@ class DrainTest implements Drain.DrainPort {
   }
 
   @Test
-  void aGuestWithSnapshotsDoesNotMigrateToAnOldHostAndTakesRoomOnlyIfItMovesCold()
-      throws IOException {
+  void aGuestWithUnportableSnapshotsTakesRoomOnlyIfItMovesCold() throws IOException {
     runs("a", 90);
-    has("a", Limit.SNAPSHOTS);
+    has("a", Limit.SNAPSHOTS, Limit.UNPORTABLE_SNAPSHOTS);
     runs("b", 90);
     assertThat(drain(true).dryRun()).containsExactly("b");
-    assertThat(told.getFirst())
-        .isEqualTo(
-            "a would move cold to kvm2, because libvirt does not migrate a guest that has"
-                + " snapshots, and Leasehold on host kvm2 is too old to take their list");
+    assertThat(told.getFirst()).contains("a would move cold to kvm2", "snapshots");
     assertThat(foretold(false).getFirst()).contains("a stays", "snapshots", "add --cold");
     assertThat(done).containsExactly("b>kvm2");
   }

@@ -115,14 +115,14 @@ class FailoverForecastTest {
     runs("b", 1, 300);
     runs("c", 2, 500);
     offer(0, 0, 1000);
-    offers.set(2, offers.get(2).withRoom(new MemoryCapacity(Optional.of(1200L), 1000, List.of())));
+    offers.set(2, offers.get(2).withRoom(new MemoryCapacity(1200, 1000, List.of())));
 
     List<HostLoad> hosts =
         HostLoad.of(facts(), new FailoverForecast(facts()).choices(), Set.of("m2"));
 
     assertThat(hosts).extracting(HostLoad::awaitsFencing).containsExactly(false, true, false);
     assertThat(hosts.getFirst().worstLoss()).isEmpty();
-    assertThat(hosts.getLast().usedMib()).contains(200L);
+    assertThat(hosts.getLast().usedMib()).isEqualTo(200);
     assertThat(hosts.getLast().worstLoss()).contains(new HostLoad.WorstLoss("kvm1", 800));
   }
 

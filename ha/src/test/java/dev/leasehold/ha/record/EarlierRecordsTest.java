@@ -16,8 +16,8 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * No upgrade rewrites a policy, or the record of a guest that does not run. So records with exactly
- * the fields that version 0.2.0 wrote are still read.
+ * No upgrade rewrites a policy, or the record of a guest that does not run. So a record that lacks
+ * the fields that were added later is still read, and its guest keeps HA and its firmware state.
  */
 class EarlierRecordsTest {
   private static final Instant EDITED = THEN.minusSeconds(60);

@@ -172,7 +172,7 @@ class GuestStoreTest {
             "kvm2",
             SampleRecords.KVM1,
             THEN,
-            new MemoryCapacity(Optional.of(100L), -20, List.of()),
+            new MemoryCapacity(100, -20, List.of()),
             false,
             Verdicts.NONE,
             key.ids(),
@@ -299,7 +299,7 @@ class GuestStoreTest {
     assertThat(read).isEqualTo(moved);
     assertThat(read.isOf("m1", new RunId(42, 700))).isTrue();
     assertThat(read.isOf("m1", new RunId(42, 701))).as("the same pid after a boot").isFalse();
-    assertThat(read.isOf("m1", RunId.ofPid(42))).as("a run that 0.3.0 has noted").isTrue();
+    assertThat(read.isOf("m1", RunId.ofPid(42))).as("a run without a start time").isTrue();
   }
 
   @Test
@@ -487,24 +487,21 @@ class GuestStoreTest {
   }
 
   @Test
-  void aPolicyWithoutASerialNumberIsReadButReplacesNoOther() throws IOException {
-    GuestStore oldHost = host("old", key, CLUSTER);
+  void aPolicyWithoutASerialNumberIsReportedAndItsCopyStaysInEffect() throws IOException {
     Policy drained = Policy.DEFAULT.withDrained(true);
-    oldHost.offer(SampleOffers.of("m1", SampleRecords.KVM1, Instant.now(), key.ids()));
-    dropSerial("offer", "host-m1");
-    oldHost.change("m1", _ -> drained);
-    dropSerial("pause", "pause-m1");
-    byte[] unnumbered = Files.readAllBytes(file.resolveSibling("pause-m1"));
+    host("old", key, CLUSTER).change("m1", _ -> drained);
     assertThat(store.policy("m1")).isEqualTo(drained);
 
-    assertThat(store.offers()).hasSize(1);
+    dropSerial("pause", "pause-m1");
+
     assertThat(store.policy("m1")).isEqualTo(drained);
-    store.change("m1", it -> it.withDrained(false));
-    Files.write(file.resolveSibling("pause-m1"), unnumbered);
-    assertThat(store.policy("m1")).isEqualTo(Policy.DEFAULT);
+    assertThat(store.survey().keptPolicies())
+        .singleElement()
+        .asString()
+        .contains("pause-m1", "serial");
   }
 
-  /** Rewrites a record as version 0.2.0 has written it. */
+  /** Rewrites a record without its serial number. */
   private void dropSerial(String kindName, String name) throws IOException {
     SealedFiles files =
         new SealedFiles(
@@ -657,34 +654,7 @@ class GuestStoreTest {
   @Test
   void aGuestThatHasMovedToANetworkDiskDoesNotStartOnItsOldFile() throws IOException {
     String rbd = "protocol='rbd' name='pool/web'";
-    List<String> none = List.of();
-    List<String> network = domain(rbd).olderNetworkNames();
-    store.keep(
-        new GuestRecord(
-            new GuestRecord.Traits(
-                WEB.uuid(),
-                "web",
-                true,
-                Definition.UNKNOWN,
-                1,
-                none,
-                network,
-                none,
-                List.of("/web"),
-                List.of(),
-                List.of(),
-                "",
-                Optional.empty(),
-                0),
-            WEB.run(),
-            WEB.leases(),
-            List.of(),
-            false,
-            Optional.empty(),
-            Optional.empty(),
-            Home.PRESENT_HOST),
-        GuestArchive.EMPTY);
-    GuestRecord moved = store.record(WEB.uuid()).orElseThrow();
+    GuestRecord moved = WEB.withDisksOf(domain("file='/web'")).withDisksOf(domain(rbd));
     assertThat(new DiskSuccession(moved).refusal("web", domain(rbd))).isEmpty();
     assertThat(new DiskSuccession(moved).refusal("web", domain(rbd, "file='/web'"))).isEmpty();
     assertThat(new DiskSuccession(moved).refusal("web", domain("file='/web'")).orElseThrow())
@@ -714,7 +684,7 @@ class GuestStoreTest {
   }
 
   @Test
-  void aRecordOfVersion040WithALeaseInAnAdditionalStoreRestartsNothing() throws IOException {
+  void aRecordWithALeaseInARemovedStoreRestartsNothing() throws IOException {
     RecordKind kind = new RecordKind("guest", 1);
     Fields far =
         new Fields()
@@ -728,7 +698,7 @@ class GuestStoreTest {
 
     assertThat(read.leases()).isEmpty();
     assertThat(read.isConsistent()).isFalse();
-    assertThat(read.guest().unfit().orElseThrow().message()).contains("additional store");
+    assertThat(read.guest().unfit().orElseThrow().message()).contains("store that was removed");
     assertThat(GuestStore.decode(GuestStore.encode(read))).isEqualTo(read);
   }
 

@@ -16,8 +16,6 @@ import java.util.stream.Stream;
  * @param disks the disks that have a path or a name on the network, in the order of the XML,
  *     followed by the iSCSI LUNs that are passed through as a {@code <hostdev>}
  * @param mirrors the targets of block copies and active commits that are under way
- * @param olderNetworkNames the writable network disks under the names that the records of version
- *     0.2.0 have for them
  * @param unidentifiedDisks writable disks that can have no lease, because nothing says which
  *     storage is behind them
  * @param unresolvedVolumes writable volumes of pools whose paths only libvirt knows, as {@code
@@ -37,7 +35,6 @@ public record Domain(
     String name,
     List<DomainDisk> disks,
     List<DomainDisk> mirrors,
-    List<String> olderNetworkNames,
     List<String> unidentifiedDisks,
     List<String> unresolvedVolumes,
     List<LeaseElement> leases,
@@ -133,7 +130,6 @@ public record Domain(
                   .flatMap(it -> sources.disk(it, access(it, sources)).stream())
                   .toList(),
               disks.stream().flatMap(disk -> mirror(disk, sources).stream()).toList(),
-              writable.stream().flatMap(disk -> olderNetworkName(disk).stream()).toList(),
               disksAndLuns.stream()
                   .filter(disk -> !disk.has("readonly") && !disk.has("shareable"))
                   .flatMap(disk -> sources.unidentified(disk).stream())
@@ -171,12 +167,6 @@ public record Domain(
   private static Optional<DomainDisk> mirror(XmlElement disk, DiskSources sources) {
     Access access = disk.has("shareable") ? Access.SHAREABLE : Access.EXCLUSIVE;
     return disk.first("mirror").flatMap(mirror -> sources.disk(mirror, access));
-  }
-
-  private static Optional<String> olderNetworkName(XmlElement disk) {
-    return disk.first("source")
-        .filter(source -> !source.attribute("protocol").isEmpty())
-        .map(source -> source.attribute("protocol") + ":" + source.attribute("name"));
   }
 
   private static LeaseElement lease(XmlElement lease) {

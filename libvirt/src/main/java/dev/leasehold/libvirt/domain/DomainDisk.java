@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.domain;
 
-import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
@@ -49,7 +48,7 @@ public record DomainDisk(String path, Access access, List<String> dataFiles, Lis
    */
   public static boolean mayExist(String image) {
     if (NetworkDisks.is(image)) {
-      return !GuestLease.is(image); // A guest's lease element has no data.
+      return true;
     }
     try {
       return !Files.notExists(Path.of(image));

@@ -117,7 +117,7 @@ final class HeldLeases {
   Optional<ResourceLocation> named(Name lease) throws LeaseFailure {
     return all().stream()
         .map(GrantedLease::where)
-        .filter(where -> StoreAddress.hasDiskLeases(where.id().lockspace().toString()))
+        .filter(where -> StoreAddress.isStore(where.id().lockspace().toString()))
         .filter(where -> where.id().resource().sameName(lease))
         .findFirst();
   }

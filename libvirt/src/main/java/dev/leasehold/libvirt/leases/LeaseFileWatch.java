@@ -65,7 +65,7 @@ public final class LeaseFileWatch {
     List<Loss> losses = new ArrayList<>();
     for (LockspaceView store : manager.lockspaces().all()) {
       Name name = store.spec().name();
-      if (StoreAddress.hasDiskLeases(name.toString())
+      if (StoreAddress.isStore(name.toString())
           && !store.missing()
           && store.lastResult().isEmpty()
           && !Objects.equals(checkedAfter.put(name, store.lastSuccess()), store.lastSuccess())) {

@@ -4,7 +4,6 @@ package dev.leasehold.libvirt.leases;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.TimedCalls;
-import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.naming.LeaseNaming;
 import dev.leasehold.cluster.naming.NetworkDisks;
@@ -49,9 +48,7 @@ final class Planner {
     Domain domain = status.domain();
     Map<Wanted.Key, Wanted> wanted = new LinkedHashMap<>();
     for (Domain.LeaseElement lease : domain.leases()) {
-      add(
-          wanted,
-          Wanted.ofElement(domain.uuid(), lease.file(), lease.lockspace(), lease.key(), false));
+      add(wanted, new Wanted.Element(lease.file(), lease.lockspace(), lease.key(), false));
     }
     if (config.autoDiskLeases()) {
       Stream.of(domain.writableDisks(), domain.mirrors(), status.blockJobImages())
@@ -80,7 +77,7 @@ final class Planner {
 
   /** Whether this is a real disk, and not a backing file or a lease element. */
   static boolean isImage(Wanted wanted) {
-    return wanted instanceof Wanted.Disk disk && !GuestLease.is(disk.path());
+    return wanted instanceof Wanted.Disk;
   }
 
   /**
@@ -88,7 +85,7 @@ final class Planner {
    * network.
    */
   static boolean isUnannounced(Wanted wanted) {
-    return isImage(wanted) && wanted instanceof Wanted.Disk disk && NetworkDisks.is(disk.path());
+    return wanted instanceof Wanted.Disk disk && NetworkDisks.is(disk.path());
   }
 
   /**
@@ -111,7 +108,7 @@ final class Planner {
   private List<Need> needsNow(Wanted wanted) throws LeaseFailure {
     return switch (wanted) {
       case Wanted.Disk(String path, boolean shared) ->
-          config.autoDiskLeases() || GuestLease.is(path)
+          config.autoDiskLeases()
               ? disk(path, shared ? HoldMode.SHARED : HoldMode.EXCLUSIVE)
               : List.of();
       case Wanted.Backing image -> backing(image.path());

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.leases;
 
-import dev.leasehold.cluster.AdditionalStores;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.engine.resource.LeaseRequest;
@@ -33,10 +32,6 @@ final class Refusals {
           refusal.culprit().flatMap(LeaseHolder::guestUuid).equals(Optional.of(guest.uuid()));
       String hint = isSameGuest ? "" : hint(refusal, planner);
       return busy(refusal.message() + relation(refusal, things) + hint);
-    }
-    if (refusal.code() == ErrorCode.LEADER_LOCKSPACE
-        && AdditionalStores.isNamedIn(refusal.message())) {
-      return LeaseFailure.unavailable(refusal.message() + "; " + AdditionalStores.FORWARDED);
     }
     return notBusy(refusal.message(), refusal.code());
   }

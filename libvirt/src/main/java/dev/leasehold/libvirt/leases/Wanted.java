@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.leases;
 
-import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceId;
-import java.util.UUID;
 
 /** Something that a guest needs leases for: a disk, a backing file, or a lease element. */
 public sealed interface Wanted {
@@ -19,14 +16,6 @@ public sealed interface Wanted {
   /** Describes the image or lease element, for messages. */
   default String described() {
     return key().described();
-  }
-
-  /** What a {@code <lease>} element of a guest stands for. */
-  static Wanted ofElement(UUID guest, String file, String lockspace, String key, boolean shared) {
-    GuestLease own = new GuestLease(guest);
-    return lockspace.equals(LeaseholdConfig.LOCKSPACE) && key.equals(own.key())
-        ? new Disk(own.disk(), shared)
-        : new Element(file, lockspace, key, shared);
   }
 
   /** The identity of an image or a lease element. */

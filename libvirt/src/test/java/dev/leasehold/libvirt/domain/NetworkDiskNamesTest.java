@@ -4,7 +4,6 @@ package dev.leasehold.libvirt.domain;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.naming.DiskFacts;
-import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.cluster.naming.LeaseIdentity;
 import dev.leasehold.cluster.naming.LeaseNaming;
 import dev.leasehold.cluster.naming.LocalDisks;
@@ -118,7 +117,6 @@ class NetworkDiskNamesTest {
   @Test
   void aNetworkDiskIsNeverTakenForAMissingFile() {
     assertThat(DomainDisk.mayExist("rbd:vms/a")).isTrue();
-    assertThat(DomainDisk.mayExist(new GuestLease(GUEST).disk())).isFalse();
     assertThat(DomainDisk.mayExist(libvirt.resolve("gone").toString())).isFalse();
   }
 
@@ -153,19 +151,5 @@ class NetworkDiskNamesTest {
     assertThat(naming.keys("gluster://s2/gv/a")).containsExactly("gluster://s2/gv/a");
     assertThat(naming.keys("gluster://s1,s2/gv/a"))
         .containsExactly("gluster://s1,s2/gv/a", "gluster://s1/gv/a", "gluster://s2/gv/a");
-  }
-
-  @Test
-  void aGuestWithTheLeaseElementIsRecordedWithThatLeaseAlone() {
-    GuestLease own = new GuestLease(GUEST);
-    Domain domain =
-        withDevices(
-            disk("protocol='nbd' name='a'", "<host name='nas'/>")
-                + "<lease><key>%s</key></lease>".formatted(own.key()));
-    assertThat(GuestDisks.leased(domain))
-        .extracting(DomainDisk::path)
-        .containsExactly("nbd://nas:10809/a", own.disk());
-    assertThat(GuestDisks.exclusive(domain)).containsExactly(own.disk());
-    assertThat(GuestDisks.unleased(domain, _ -> false)).containsExactly("nbd:a");
   }
 }

@@ -97,17 +97,14 @@ public final class ReportJson {
 
     Report report() {
       List<StoreAddress> addresses =
-          stores.stream()
-              .filter(StoreForm::primary)
-              .map(it -> new StoreAddress(it.path()))
-              .toList();
+          stores.stream().map(it -> new StoreAddress(it.path())).toList();
       return new Report(
           host, hosts, offlineHosts, addresses, outages, guests, deletedGuests, problems);
     }
   }
 
   /**
-   * @param primary is false only for an additional store in the report of version 0.4.0
+   * @param primary is always true; the published schema requires it
    */
   record StoreForm(String path, String lockspace, boolean primary) {}
 

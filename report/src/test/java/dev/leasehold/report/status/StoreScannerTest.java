@@ -59,16 +59,15 @@ class StoreScannerTest {
   }
 
   @Test
-  void aForwardingRecordIsNotShownAsFree() throws Exception {
+  void aLeaseOfAnotherLockspaceIsNotShownAsFree() throws Exception {
     byte[] area = new byte[Geometry.SECTOR_512.alignSize()];
-    AreaImages.resource(
-            Name.of("__LEASEHOLD__" + name(1)), Name.of(name(2)), Geometry.SECTOR_512, 2000)
+    AreaImages.resource(Name.of("other"), Name.of(name(2)), Geometry.SECTOR_512, 2000)
         .writeTo(MemorySegment.ofArray(area), 0);
     Files.write(dir.resolve(name(2)), area);
     LeaseReader reader =
         new LeaseReader(new LeaseDirectory(dir.toString(), false), HostPorts.storage());
 
-    assertThat(reader.read(name(2)).fault().orElseThrow()).contains("lies in an additional store");
+    assertThat(reader.read(name(2)).fault()).isPresent();
   }
 
   @Test

@@ -96,7 +96,6 @@ public final class ProcessLeases {
           ExitCode.USAGE,
           directory.displayPath() + " is a device, but named leases need a directory");
     }
-    LeaseDirectories.requireNoAdditionalStores(directory);
     PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
     Terminal quiet = new Terminal(nowhere, nowhere, /* showsProgress= */ false);
     if (!files.contains(LeaseDirectory.LOCKSPACE)) {

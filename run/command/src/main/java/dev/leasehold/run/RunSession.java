@@ -64,7 +64,6 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
               + " is a device, where only the guests of libvirt get leases\nName a directory with"
               + " --lease-dir; that does not keep those guests off the disks.");
     }
-    LeaseDirectories.requireNoAdditionalStores(directory);
     String path = LocalRuns.realPath(directory);
     RunRecord own = RunRecord.of(path, options.ioTimeout(), options.commandLine(), disks);
     try (RunEntry entry = holders.enter(own)) {

@@ -4,9 +4,6 @@ package dev.leasehold.e2e;
 import static dev.leasehold.e2e.Cli.CLOCK;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cluster.state.Fields;
-import dev.leasehold.cluster.state.RecordKind;
-import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.testkit.JsonReader;
 import dev.leasehold.testkit.Slow;
 import java.io.IOException;
@@ -115,7 +112,7 @@ class StatusVerdictTest {
   }
 
   @Test
-  void thereIsNoWatchdogAndThenAnAdditionalStore() throws Exception {
+  void thereIsNoWatchdog() throws Exception {
     try (Sandbox box = Sandbox.create()) {
       GuestHost host = GuestHost.of(box, "watchdog_device = \"/dev/none\"");
       host.daemon();
@@ -125,23 +122,6 @@ class StatusVerdictTest {
           .endsWith("; load a driver: modprobe softdog");
       box.pollUntilResult(out -> out.startsWith("protected, but"), status(box)).expect(0);
       box.pollUntilResult(out -> out.contains("WARNING"), status(box, "--monitor")).expect(1);
-
-      // A host with version 0.4.0 adds a store.
-      Fields entry = new Fields().put("path", "/mnt/far").put("stage", "IN_USE");
-      new LeaseDirectory(box.leases().toString(), false)
-          .store()
-          .records()
-          .replace(
-              "store-__LEASEHOLD__" + "a".repeat(32), new RecordKind("store", 1).encode(entry));
-      Cli run = box.run("--disk", box.disk("b.img").toString(), "--", "true").expect(78);
-      assertThat(run.err()).contains("additional stores: /mnt/far", "leasehold stores remove");
-      Cli json =
-          box.pollUntilResult(
-              out -> out.contains("\"additional_stores\""), status(box, "--json", "--no-wait"));
-      Map<?, ?> verdict = (Map<?, ?>) ((Map<?, ?>) JsonReader.read(json.out())).get("verdict");
-      assertThat(verdict.get("level")).isEqualTo("critical");
-      assertThat(verdict.toString())
-          .contains("additional stores: /mnt/far", "leasehold stores remove");
     }
   }
 

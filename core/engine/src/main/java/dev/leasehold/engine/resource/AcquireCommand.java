@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine.resource;
 
-import dev.leasehold.engine.Leases;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.resource.LeaseAcquirer.Failed;
@@ -17,7 +16,6 @@ import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -31,8 +29,7 @@ record AcquireCommand(
     LeaseFiles files,
     Releaser releaser,
     LeaseHolders holders,
-    HolderNotes notes,
-    Map<String, Leases.Admission> admissions) {
+    HolderNotes notes) {
 
   /** Runs the command. The caller has already begun a command for this holder. */
   AcquireResult run(HolderId id, AcquireRequest request) {
@@ -192,7 +189,7 @@ record AcquireCommand(
       boolean granted = false;
       try {
         placeAll();
-        Optional<Refusal> refusal = unadmitted().or(this::unrecorded);
+        Optional<Refusal> refusal = unrecorded();
         if (refusal.isEmpty()) {
           acquireAll(doubtful);
           refusal = firstRefusal().or(this::grant).or(this::unrecorded);
@@ -231,23 +228,6 @@ record AcquireCommand(
           return;
         }
       }
-    }
-
-    /**
-     * Returns a refusal if a lease is new to the holder, and its lockspace admits no new leases.
-     */
-    private Optional<Refusal> unadmitted() {
-      for (Part part : parts) {
-        Leases.Admission admission = admissions.get(part.lease.where().id().lockspace().toString());
-        try {
-          if (admission != null && part.isNew()) {
-            admission.admit();
-          }
-        } catch (LeaseException e) {
-          return Optional.of(Refusal.of(part.index, part.lease, e));
-        }
-      }
-      return Optional.empty();
     }
 
     /**

@@ -49,7 +49,6 @@ public final class HolderCommands implements Leases {
   private final Stopper stopper;
   private final HolderNotes notes;
   private final Releaser releaser;
-  private final Map<String, Admission> admissions = new ConcurrentHashMap<>();
   private final AcquireCommand acquireCommand;
   private final ConvertCommand converter;
   private final RequestCommand asks;
@@ -87,7 +86,7 @@ public final class HolderCommands implements Leases {
     this.lateWrites = new UnsettledLeases(context);
     this.releaser = new Releaser(context, files, lateWrites);
 
-    this.acquireCommand = new AcquireCommand(context, files, releaser, holders, notes, admissions);
+    this.acquireCommand = new AcquireCommand(context, files, releaser, holders, notes);
     this.converter = new ConvertCommand(context, releaser, lateWrites, notes);
     this.asks = new RequestCommand(context, stopper);
     this.areas = new LeaseAreas(context);
@@ -517,11 +516,6 @@ public final class HolderCommands implements Leases {
   @Override
   public void guardCreation(CreationGuard guard) {
     creationGuard = guard;
-  }
-
-  @Override
-  public void admitBy(Name lockspace, Admission admission) {
-    admissions.put(lockspace.toString(), admission);
   }
 
   // ---- the engine as a whole ----

@@ -110,13 +110,13 @@ final class Session implements RpcConversation.Calls {
               + " and hides which disk it is for, so other hosts could not be kept off it; "
               + REMEDY);
     }
-    leases.acquire(owner, wanted(owner, call.path(), call.name(), call.shared()));
+    leases.acquire(owner, wanted(call.path(), call.name(), call.shared()));
     return SUCCESS;
   }
 
   private Optional<RpcError> release(Guest owner, LockCall.ReleaseResource call)
       throws LeaseFailure {
-    Wanted.Key key = wanted(owner, call.path(), call.name(), false).key();
+    Wanted.Key key = wanted(call.path(), call.name(), false).key();
     boolean isOthers = leases.belongsToAnother(owner, key);
     leases.release(owner, key);
     return isOthers
@@ -129,12 +129,12 @@ final class Session implements RpcConversation.Calls {
    * Converts the arguments of a call to the wanted lease. For a {@code <lease>} element the path is
    * {@code FILE/LOCKSPACE}, and for a disk it is empty.
    */
-  private static Wanted wanted(Guest owner, String path, String name, boolean shared) {
+  private static Wanted wanted(String path, String name, boolean shared) {
     if (path.isEmpty()) {
       return new Wanted.Disk(name, shared);
     }
     int slash = path.lastIndexOf('/');
     String file = path.substring(0, Math.max(0, slash));
-    return Wanted.ofElement(owner.uuid(), file, path.substring(slash + 1), name, shared);
+    return new Wanted.Element(file, path.substring(slash + 1), name, shared);
   }
 }

@@ -62,7 +62,7 @@ class RunRecordTextTest {
         """;
     assertThat(RunRecordText.encode(RUN)).isEqualTo(text);
     assertThat(RunRecordText.decode(text.replace("host-id 7\n", "host-id 7\ngeneration 0\n")))
-        .as("as version 0.4.0 writes it")
+        .as("an unknown line is skipped")
         .contains(RUN);
   }
 

@@ -5,7 +5,6 @@ import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.key.ClusterKey;
-import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.interop.Programs;
 import dev.leasehold.testkit.NeedsRoot;
 import java.nio.charset.StandardCharsets;
@@ -113,19 +112,13 @@ class GuestFailoverTest {
     }
   }
 
-  /**
-   * Guest net has the lease element of version 0.2.0. It is refused on the other host, also by a
-   * definition without that element, and migrates to a.
-   */
+  /** Guest net has a network disk. It is refused on the other host, and migrates to a. */
   private static void networkDisk(LibvirtLab lab, Path socket) {
     String disk =
         "<disk type='network'><source protocol='nbd' name=''><host transport='unix' socket='%s'/></source><target dev='vda'/></disk>"
             .formatted(socket);
     UUID uuid = new UUID(1, 1);
-    String element =
-        "<lease><lockspace>__LIBVIRT__DISKS__</lockspace><key>%1$s</key><target path='/var/lib/libvirt/sanlock/%1$s'/></lease>"
-            .formatted(new GuestLease(uuid).key());
-    lab.define(Map.of("DOMUUID", uuid.toString(), "LEASE_XML", disk + element), "b", "net");
+    lab.define(Map.of("DOMUUID", uuid.toString(), "LEASE_XML", disk), "b", "net");
     virsh(lab, "b", "start net");
     lab.define(Map.of("DOMUUID", uuid.toString(), "LEASE_XML", disk), "a", "net");
     assertThat(lab.start("a", "net").failed().output())
