@@ -128,7 +128,8 @@ create_guest() { # HOST GUEST RAW-IMAGE OPTION-OF-VIRT-INSTALL...
 }
 
 # apt would skip a build that has the version number of the installed one, unless it is told to reinstall.
+# The machines cannot download the distribution's Java, which the package recommends.
 install_packages() { # HOST [FOLDER]
   (cd "${2:-$run/packages}" && tar -c ./*.deb) | on "$1" 'rm -rf packages && mkdir packages && tar -x -C packages'
-  on "$1" 'apt-get install -y --reinstall /root/packages/*.deb'
+  on "$1" 'apt-get install -y --reinstall --no-install-recommends /root/packages/*.deb'
 }

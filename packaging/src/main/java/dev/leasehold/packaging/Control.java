@@ -25,9 +25,9 @@ enum Control {
       "GPL-2.0-only WITH Classpath-exception-2.0",
       "Java for Leasehold on systems that have no Java 25",
       """
-      The part of OpenJDK 25 that Leasehold needs. While it is installed Leasehold
-      runs on it. Remove it where the distribution has a Java 25: that one gets the
-      distribution's security updates.
+      The part of OpenJDK 25 that Leasehold needs. Leasehold runs on it only while
+      the distribution's Java 25, which gets the distribution's security updates, is
+      not installed.
       """);
 
   static final String MAINTAINER = "Leasehold developers <maintainers@leasehold.invalid>";

@@ -50,12 +50,13 @@ record DebPackage(Path sources, Stage stage, Release release, Control control) {
     return control == Control.PROGRAM ? "all" : release.machine().debian();
   }
 
+  /** The distribution's Java is recommended too, so that apt installs it beside the bundled one. */
   private String relations() {
     return switch (control) {
       case PROGRAM ->
           """
           Depends: openjdk-25-jre-headless | leasehold-runtime (>= %s)
-          Recommends: iproute2
+          Recommends: iproute2, openjdk-25-jre-headless
           Suggests: libvirt-daemon-system, cockpit, cockpit-machines\
           """
               .formatted(release.version());

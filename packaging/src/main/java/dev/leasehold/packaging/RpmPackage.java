@@ -106,7 +106,8 @@ record RpmPackage(Path sources, Stage stage, Release release, Control control) {
         RpmDependencyFlags.RPMLIB,
         RpmDependencyFlags.LESS,
         RpmDependencyFlags.EQUAL);
-    builder.addSuggests(JAVA, ""); // makes dnf prefer this Java to leasehold-runtime
+    // This makes dnf prefer the distribution's Java, and install it even beside leasehold-runtime.
+    builder.addRecommends(JAVA, "");
     builder.addSuggests("cockpit", "");
     builder.addSuggests("cockpit-machines", "");
     builder.addRequirement("/bin/sh", "", RpmDependencyFlags.INTERPRETER);

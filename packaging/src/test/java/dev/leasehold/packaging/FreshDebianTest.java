@@ -45,11 +45,8 @@ class FreshDebianTest {
     return Arrays.stream(System.getProperty("leasehold.debian", "trixie").split(","));
   }
 
-  /** Debian 12 has no Java 25; later ones get none from us. */
-  static String install(String release) {
-    return "apt-get install -qq -y /mnt/share/leasehold"
-        + (release.equals("bookworm") ? "*.deb" : "_*.deb");
-  }
+  /** Installs both packages, as the README does. */
+  static final String INSTALL = "apt-get install -qq -y /mnt/share/leasehold*.deb";
 
   /** After this command there is another daemon, and the same guest has its lease. */
   static void underTheGuest(DebianHost host, String command) throws Exception {
@@ -62,10 +59,12 @@ class FreshDebianTest {
     assertProtected(host);
   }
 
-  /** The second time the daemon that is to end has lost its Java, as after each update. */
+  /** The first time, the daemon that is to end has lost its Java, as after each update. */
   private static void javaIsReplaced(DebianHost host) throws Exception {
-    underTheGuest(host, "dpkg -i /mnt/share/leasehold-runtime_*.deb");
-    underTheGuest(host, "dpkg -r leasehold-runtime");
+    underTheGuest(host, "dpkg --purge openjdk-25-jre-headless");
+    assertThat(host.ok(USES_THE_CACHE)).contains(" in /usr/lib/leasehold/jre");
+    underTheGuest(host, "apt-get install -qq -y openjdk-25-jre-headless");
+    host.ok("grep -q /usr/lib/jvm/ /proc/$(cat /run/sanlock/sanlock.pid)/maps");
     assertThat(host.ok(USES_THE_CACHE)).contains(" in /usr/lib/jvm/");
     host.ok("grep -q /start-.*aot /proc/$(cat /run/sanlock/sanlock.pid)/maps");
     assertThat(host.ok("LEASEHOLD_JAVA_OPTS=-Xlog:class+load leasehold status --help"))
@@ -87,8 +86,7 @@ class FreshDebianTest {
     try (DebianHost host = DebianHost.boot(test, "fresh", release)) {
       host.ok("truncate -s 10M /srv/a.img");
       // apt configures sanlock, which starts its unit, before it configures Java and Leasehold.
-      assertThat(host.ok("timeout 900 " + install(release) + " sanlock"))
-          .doesNotContain("IN CHARGE");
+      assertThat(host.ok("timeout 900 " + INSTALL + " sanlock")).doesNotContain("IN CHARGE");
       host.ok("! systemctl is-active leasehold && systemctl disable sanlock wdmd");
       boolean hasJava = !release.equals("bookworm");
       assertThat(host.ok(USES_THE_CACHE))

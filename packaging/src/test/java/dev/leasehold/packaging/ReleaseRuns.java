@@ -78,18 +78,19 @@ class ReleaseRuns {
       String version = host.ok("leasehold --version");
       host.ok(FreshDebianTest.SETUP + " && " + FreshDebianTest.START);
       String configuration = host.ok("cat /etc/leasehold/leasehold.conf");
-      FreshDebianTest.underTheGuest(host, FreshDebianTest.install(release));
+      FreshDebianTest.underTheGuest(host, FreshDebianTest.INSTALL);
       assertThat(host.ok("cat /etc/leasehold/leasehold.conf")).isEqualTo(configuration);
       assertThat(host.ok("leasehold --version")).startsWith(Tool.VERSION);
       // A playbook that runs after the upgrade finds nothing to change.
       host.ok(FreshDebianTest.SETUP.replace("--yes", "--dry-run"));
       if (!release.equals("bookworm")) {
+        host.ok("grep -q /usr/lib/jvm/ /proc/$(cat /run/sanlock/sanlock.pid)/maps");
         // As an update of Java leaves it: without a cache that fits.
         host.ok("rm /usr/lib/leasehold/start-*.aot");
         FreshDebianTest.underTheGuest(
             host, "apt-get install -qq -y --reinstall openjdk-25-jre-headless");
       } else {
-        noRestartWhileTheLeasesAreMissing(host);
+        theRestartWaitsWhileTheLeasesAreMissing(host);
       }
       host.ok(FreshDebianTest.USES_THE_CACHE);
       FreshDebianTest.underTheGuest(host, back);
@@ -98,14 +99,15 @@ class ReleaseRuns {
     }
   }
 
-  private static void noRestartWhileTheLeasesAreMissing(DebianHost host) throws Exception {
+  private static void theRestartWaitsWhileTheLeasesAreMissing(DebianHost host) throws Exception {
     String daemon = host.ok("cat /run/sanlock/sanlock.pid");
     host.ok("mv /srv/leases /srv/gone && rm /usr/lib/leasehold/start-*.aot");
     host.until("sanlock client status -D | grep file_missing");
-    assertThat(host.ok("/usr/lib/leasehold/make-cache restart")).contains("THE OLD ONE RUNS ON");
+    assertThat(host.ok("/usr/lib/leasehold/make-cache restart")).contains("STILL WAITS");
     assertThat(host.ok("cat /run/sanlock/sanlock.pid")).isEqualTo(daemon);
     host.ok("mv /srv/gone /srv/leases");
-    host.until("! sanlock client status -D | grep file_missing");
+    host.until("systemctl is-active leasehold");
+    assertThat(host.ok("cat /run/sanlock/sanlock.pid")).isNotEqualTo(daemon);
   }
 
   /** The lines of releases.md, in a Debian that is told that it has what the packages need. */
@@ -155,6 +157,12 @@ class ReleaseRuns {
                     + Version.TEXT))
         .contains("Installing       : java-25-openjdk-headless", "there is no Java 25")
         .doesNotContain("Installing       : leasehold-runtime");
+    // The README's command names both packages, and must install the distribution's Java, too.
+    dnf(root, "remove leasehold java-25-openjdk-headless");
+    String both = Tool.rpm(Control.PROGRAM) + " " + Tool.rpm(Control.RUNTIME);
+    assertThat(
+            dnf(root, "--repofrompath java," + java + " --setopt java.gpgcheck=0 install " + both))
+        .contains("Installing       : java-25-openjdk-headless");
     dnf(root, "--allowerasing install " + earlier() + "/*.rpm");
     assertThat(inRoot(root, "chroot $0 leasehold --version")).isEqualTo(version);
     Tool.ok("rm", "-rf", "--one-file-system", root.toString()); // JUnit would warn of each link
