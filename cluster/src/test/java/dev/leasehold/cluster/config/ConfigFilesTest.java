@@ -281,5 +281,4 @@ class ConfigFilesTest {
     assertThatThrownBy(() -> ConfigFiles.read(ours, etc.resolve("q.conf")))
         .hasMessageContaining("io_timeout belongs in leasehold.conf");
   }
-
 }

@@ -69,7 +69,6 @@ class SealedSettingsTest {
     assertThat(host.acceptedOver(copy).settings()).isEqualTo(copy);
   }
 
-
   @Test
   void aMuteCountsOnlyInTheNewestSealedRecord() throws Exception {
     List<Mute> mutes =
