@@ -44,7 +44,9 @@ public final class Printable {
 
   private static boolean isControl(int c) {
     int type = Character.getType(c);
+    boolean isNoncharacter = (c & 0xfffe) == 0xfffe || (c >= 0xfdd0 && c <= 0xfdef);
     return Character.isISOControl(c)
+        || isNoncharacter
         || type == Character.FORMAT
         || type == Character.SURROGATE
         || type == Character.LINE_SEPARATOR

@@ -74,7 +74,17 @@ class ShareWriterTest {
       assertThat(host.ok("stat -c %U /etc/secret").strip()).isEqualTo("root");
 
       checkThatABugReportHasNoSecret(host);
+      checkThatAlarmsNeedNoRoomInTmp(host);
     }
+  }
+
+  /** The command needs a temporary file, as {@code mail} does. */
+  private static void checkThatAlarmsNeedNoRoomInTmp(DebianHost host) throws Exception {
+    host.ok("echo 'notify_command = \"f=$(mktemp) && echo mail >$f\"' >" + COMMANDS);
+    host.ok("mount -t tmpfs -o size=1m tmpfs /tmp && systemctl restart leasehold");
+    host.until("leasehold test-notify");
+    host.ok("rm -rf /tmp/* && leasehold test-notify");
+    host.ok("! cat /dev/zero >/tmp/big && leasehold test-notify");
   }
 
   private static void checkThatABugReportHasNoSecret(DebianHost host) throws Exception {

@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.command;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.console.Printable;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
@@ -15,14 +16,15 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.linux.Scripts;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.LeaseException;
-import java.io.BufferedReader;
+import dev.leasehold.ondisk.ShellWord;
+import java.io.EOFException;
 import java.io.IOException;
+import java.io.Reader;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -35,21 +37,35 @@ import java.util.function.BooleanSupplier;
  * keeps other hosts from running the command. It holds that lease until it is closed. Not
  * thread-safe.
  */
-public record ConfiguredCommand(Process process) implements AutoCloseable {
+public final class ConfiguredCommand implements AutoCloseable {
   /**
-   * The wrapper script. It reads how many seconds the command may take, and prints the command's
-   * exit code and its last line of output. systemd reports success for a unit that was stopped, so
-   * only the exit code that the command's own shell prints counts. Under systemd the command runs
-   * in a unit of its own, since the daemon's unit has few rights. The command is stopped when its
-   * time is up.
+   * The wrapper script. It reads a line with the seconds that the command may take and a random
+   * mark, and then the command up to a line with that mark. It prints the command's output, the
+   * mark with the exit code, and the mark alone once the command's processes have ended. systemd
+   * reports success for a unit that was stopped, so only the exit code that the command's own shell
+   * prints counts. Under systemd the command runs in a unit of its own, since the daemon's unit has
+   * few rights. The command is stopped when its time is up.
    *
-   * <p>The command may contain a secret, so it reaches its shell in a private file. Every user can
-   * read the arguments of a process, and the environment of a unit.
+   * <p>The command and its variables reach their shell through a pipe. The command may contain a
+   * secret, and every user can read the arguments of a process and the environment of a unit. The
+   * variables may contain forged text, which systemd or the locale could refuse.
    */
   private static final String SCRIPT =
       Scripts.text(ConfiguredCommand.class, "configured-command.sh");
 
   private static final int STOP_SECONDS = 5;
+
+  /** The most characters of a variable. Linux limits its size, and chat services take 2,000. */
+  static final int MAX_VALUE_LENGTH = 1800;
+
+  private static final int MAX_OUTPUT_LENGTH = 300;
+
+  private final Process process;
+  private final String input;
+  private final Children children;
+
+  /** The mark is random, so that a command which prints forged text cannot seem to succeed. */
+  private final String mark = "leasehold-" + Long.toHexString(new Random().nextLong());
 
   /** What becomes of the processes that a command has started. */
   public enum Children {
@@ -89,7 +105,8 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
    *
    * @param unit the name of the unit in which systemd runs the command; it must not be in use
    * @param command the command for /bin/sh
-   * @param variables the variables to add to its environment
+   * @param variables the variables to add to its environment; any value is made one printable line
+   *     of limited length
    */
   public ConfiguredCommand(String unit, String command, Map<String, String> variables)
       throws IOException {
@@ -100,20 +117,32 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
   public ConfiguredCommand(
       String unit, String command, Map<String, String> variables, Children children)
       throws IOException {
-    this(start(unit, command, variables, children));
+    StringBuilder text = new StringBuilder();
+    variables.forEach(
+        (name, value) ->
+            text.append("export %s=%s\n".formatted(name, ShellWord.quoted(printable(value)))));
+    this.input = text + command;
+    this.children = children;
+    this.process =
+        new ProcessBuilder("/bin/sh", "-c", SCRIPT, "leasehold", unit, children.name())
+            .redirectError(ProcessBuilder.Redirect.DISCARD)
+            .start();
   }
 
-  private static Process start(
-      String unit, String command, Map<String, String> variables, Children children)
-      throws IOException {
-    List<String> line = new ArrayList<>(List.of("/bin/sh", "-c", SCRIPT, "leasehold", unit));
-    line.add(children.name());
-    new TreeMap<>(variables).forEach((name, value) -> line.add("--setenv=" + name + "=" + value));
-    ProcessBuilder builder =
-        new ProcessBuilder(line).redirectError(ProcessBuilder.Redirect.DISCARD);
-    builder.environment().putAll(variables);
-    builder.environment().put("LEASEHOLD_COMMAND", command);
-    return builder.start();
+  /** Shortens a long value in its middle, because an alarm ends with its remedy. */
+  private static String printable(String value) {
+    int[] all = Printable.line(value).codePoints().toArray();
+    if (all.length <= MAX_VALUE_LENGTH) {
+      return new String(all, 0, all.length);
+    }
+    String gap = " [...] ";
+    int half = (MAX_VALUE_LENGTH - gap.length()) / 2;
+    return new String(all, 0, half) + gap + new String(all, all.length - half, half);
+  }
+
+  /** Returns the process of the wrapper script. */
+  public Process process() {
+    return process;
   }
 
   /**
@@ -148,10 +177,10 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
    * @param isCancelled polled every second; true ends the command
    */
   public Result run(long seconds, BooleanSupplier isCancelled) throws IOException {
-    process.getOutputStream().write((seconds + "\n").getBytes(StandardCharsets.US_ASCII));
+    String request = seconds + " " + mark + "\n" + input + "\n\n" + mark + "\n";
+    process.getOutputStream().write(request.getBytes(StandardCharsets.UTF_8));
     process.getOutputStream().flush();
-    CompletableFuture<Result> result =
-        Threads.supply("leasehold-command", () -> read(process.inputReader()));
+    CompletableFuture<Result> result = Threads.supply("leasehold-command", this::read);
     for (long second = 0; second < seconds + 2L * STOP_SECONDS; second++) {
       try {
         return result.get(1, TimeUnit.SECONDS);
@@ -167,19 +196,40 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
     return new Result(Optional.empty(), "it did not end", false);
   }
 
-  private static Result read(BufferedReader from) {
+  /** Reads the output until the command has ended, and its children too if they are killed. */
+  private Result read() {
+    Optional<Integer> code = Optional.empty();
+    String last = "";
     try {
-      Optional<String> code = Optional.ofNullable(from.readLine()).filter(it -> !it.isEmpty());
-      Optional<String> output = Optional.ofNullable(from.readLine());
-      return new Result(
-          code.map(Integer::valueOf),
-          output
-              .filter(message -> !message.isEmpty())
-              .orElse(code.isPresent() ? "no output" : "it was stopped"),
-          false);
+      while (code.isEmpty() || children == Children.KILLED) {
+        String[] parts = endOfNextLine().split(mark, -1);
+        if (code.isEmpty() && !parts[0].isEmpty()) {
+          last = parts[0];
+        }
+        if (parts.length > 1) {
+          if (parts[1].isEmpty()) {
+            break;
+          }
+          code = Optional.of(Integer.valueOf(parts[1].strip()));
+        }
+      }
     } catch (IOException | NumberFormatException e) {
       return new Result(Optional.empty(), "it was killed", false);
     }
+    String silence = code.isPresent() ? "no output" : "it was stopped";
+    return new Result(code, last.isEmpty() ? silence : last, false);
+  }
+
+  private String endOfNextLine() throws IOException {
+    Reader from = process.inputReader(StandardCharsets.UTF_8);
+    StringBuilder line = new StringBuilder();
+    for (int c = from.read(); c != '\n'; c = from.read()) {
+      if (c < 0) {
+        throw new EOFException();
+      }
+      line.append((char) c).delete(0, Math.max(0, line.length() - MAX_OUTPUT_LENGTH));
+    }
+    return line.toString();
   }
 
   /** Ends the process. {@link Children} says whether that also ends the command. */

@@ -5,7 +5,6 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.FailureMessages;
-import dev.leasehold.console.Printable;
 import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.daemon.command.ConfiguredCommand.Children;
 import dev.leasehold.daemon.files.DaemonEvent;
@@ -220,15 +219,15 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
         "LEASEHOLD_LEVEL",
         event.isGoodNews() ? "ok" : event.level().getName().toLowerCase(Locale.ROOT),
         "LEASEHOLD_ABOUT",
-        Printable.line(event.about()),
+        event.about(),
         "LEASEHOLD_HOST",
-        Printable.line(host),
+        host,
         "LEASEHOLD_TEXT",
         text);
   }
 
   private String text(DaemonEvent event) {
-    String text = Printable.line(event.message());
+    String text = event.message();
     if (age(event).compareTo(LATE) >= 0) {
       String at = ClockTime.of(event.at(), clock.wallTime());
       text += " (this was at " + at + " and could not be told before)";

@@ -1,52 +1,49 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=sh
-# configured-command.sh UNIT KILLED|MAY_FINISH [OPTION OF SYSTEMD-RUN...]: runs $LEASEHOLD_COMMAND, as ConfiguredCommand.java describes.
-unit=$1.service children=$2 child='' group='' watch=''
-shift 2
+# configured-command.sh UNIT KILLED|MAY_FINISH: runs the command that it reads, as ConfiguredCommand.java describes.
+# It uses only pipes, because an alarm must be sent when the disks are full. Some shells make a file for a here-document.
+unit=$1 children=$2 child='' group='' watch='' text=''
 exec 3<&0
-read -r most || exit 0
-said=$(mktemp) || exit 0
-exit_code() { sed -n 's/^leasehold-code \([0-9]*\)$/\1/p' "$said" | tail -n 1; }
+read -r most mark || exit 0
+while IFS= read -r line || exit 0; [ "$line" != "$mark" ]; do
+  text="$text$line
+"
+done
 # Without systemd, the command's children are in the process group that "timeout" has made.
-reap() { wait "$child"; [ -z "$group" ] || kill -s KILL -- "-$group"; child='' group=''; }
+kill_group() { [ -z "$group" ] || kill -s KILL -- "-$group"; child='' group=''; }
 end() {
-  if [ "$children" = KILLED ] || [ -n "$group" ]; then
-    systemctl stop "$unit" 2>/dev/null
-    [ -z "$child" ] || { kill "$child"; reap; }
+  if [ "$children" = KILLED ]; then
+    systemctl stop "$unit.service"
+    [ -z "$child" ] || { kill "$child"; wait "$child"; kill_group; }
   fi
-  kill "$watch"; rm -f "$said"; exit 0
+  kill "$watch"; exit 0
 }
 trap end TERM
-text=$(mktemp) && printf %s "$LEASEHOLD_COMMAND" >"$text" && exec 4<"$text" && rm -f "$text" || end
-shell='(eval "$(cat)"); code=$?; echo; echo "leasehold-code $code"'
+shell='(eval "$(cat)") 2>&1; echo "$0 $?"'
+# The second "cat" takes the output when the daemon no longer reads it, so that no broken pipe ends a delivery.
+[ "$children" = KILLED ] || shell="{ $shell; } | { exec 3<&0; { cat; cat >/dev/null; } <&3 2>&- & }"
 if [ -d /run/systemd/system ] && command -v systemd-run >/dev/null; then
   if [ "$children" = KILLED ]; then
-    set -- "$@" --property=TimeoutStopSec=3
+    set -- --property=TimeoutStopSec=3
   else
     # With a harmless stop signal, systemd waits for the children, and kills them when their time is up.
     # ExitType=cgroup would do the same, but systemd refuses that before version 250.
-    set -- "$@" --property=KillSignal=SIGCONT --property=TimeoutStopSec="$most" timeout "$most"
+    set -- --property=KillSignal=SIGCONT --property=TimeoutStopSec="$most" timeout "$most"
   fi
-  systemd-run --quiet --collect --pipe --wait --unit="$unit" --property=RuntimeMaxSec="$most" \
-    "$@" /bin/sh -c "$shell" >"$said" 2>&1 <&4 3<&- 4<&- &
+  # "mail" needs a temporary file. If /tmp has no room, the command gets a directory in /run, which only root can use.
+  probe='(f=$(mktemp) && exec >"$f" && rm "$f" && head -c 65536 /dev/zero) 2>/dev/null || export TMPDIR="$RUNTIME_DIRECTORY"'
+  printf '%s\n' "$probe" "$text" | systemd-run --quiet --collect --pipe --wait --unit="$unit.service" --property=RuntimeMaxSec="$most" \
+    --property=RuntimeDirectory="$unit" --property=RuntimeDirectoryMode=0700 "$@" /bin/sh -c "$shell" "$mark" 2>&1 3<&- &
 else
-  timeout -k 5 "$most" /bin/sh -c "$shell" >"$said" 2>&1 <&4 3<&- 4<&- &
+  printf %s "$text" | timeout -k 5 "$most" /bin/sh -c "$shell" "$mark" 2>&1 3<&- &
   group=$!
 fi
 child=$!
 { while read -r _ <&3; do :; done; kill $$; } >/dev/null 2>&1 &
 watch=$!
-if [ "$children" = KILLED ]; then
-  reap
-else
-  # systemd-run waits for the children too, and they must not hold up the next command.
-  while kill -0 "$child" && [ -z "$(exit_code)" ]; do sleep 0.2; done
-  [ -n "$(exit_code)" ] || reap
-  group=''
+# Without systemd, the children of a notification that has ended in time are left alone.
+if ! wait "$child" || [ "$children" = KILLED ] || [ -z "$group" ]; then
+  kill_group
+  echo "$mark"
 fi
-code=$(exit_code)
-echo "$code"
-{ grep -v '^leasehold-code [0-9]*$' "$said"; echo; } | grep . | tail -n 1 | tail -c 300
-echo
-rm -f "$said"
 wait "$watch"

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -35,6 +36,37 @@ class ConfiguredCommandTest {
   @Test
   void whatItIsToldIsNeverACommand() throws Exception {
     assertThat(run("printf %s \"$WORDS\"", 300)).isEqualTo(result(0, WORDS));
+  }
+
+  /** The fence command gets its variables in the same way as the notification. */
+  @Test
+  void noCharacterAndNoSizeOfAVariableKeepsItFromRunning() throws Exception {
+    String forged = "\0 \ud800 \uffff \ufdd0 \udbff\udfff \n \u0101\u0108\ud83d\ude00";
+    Map<String, String> variables =
+        Map.of("FORGED", forged, "HUGE", "begin" + "\ud83d\ude00".repeat(1 << 20) + "end");
+    String command = "cd %s; printenv FORGED >forged; printenv HUGE >huge".formatted(dir);
+    try (ConfiguredCommand process = new ConfiguredCommand(UNIT, command, variables)) {
+      assertThat(process.run(300, () -> false).succeeded()).isTrue();
+    }
+    assertThat(Files.readAllLines(dir.resolve("forged")))
+        .containsExactly("\\u0000 \\ud800 \\uffff \\ufdd0 \\u10ffff \\n \u0101\u0108\ud83d\ude00");
+    String huge = Files.readString(dir.resolve("huge")).strip();
+    assertThat(huge).matches("begin\ud83d\ude00+ \\[\\.{3}] \ud83d\ude00+end");
+    assertThat(huge.codePoints().count()).isLessThanOrEqualTo(ConfiguredCommand.MAX_VALUE_LENGTH);
+  }
+
+  @Test
+  void itsOutputMayBeAnything() throws Exception {
+    assertThat(run("head -c 1000000 /dev/zero; printf '\\377\\nlast\\n\\n'; exit 4", 300))
+        .isEqualTo(result(4, "last"));
+  }
+
+  /** A file would need room on a disk. */
+  @Test
+  void itsInputAndItsOutputArePipes() throws Exception {
+    String command = "test -p /dev/stdin && test -p /dev/stdout && test -p /dev/stderr";
+    assertThat(run(command, 300).succeeded()).isTrue();
+    assertThat(runNotification(command, 300).succeeded()).isTrue();
   }
 
   @Test
@@ -77,7 +109,8 @@ class ConfiguredCommandTest {
   @Test
   void aChildOfANotificationFinishesInTheBackground() throws Exception {
     String mail =
-        "cd %s; timeout --foreground 300 sh -c 'until [ -e go ]; do sleep 0.1; done; touch sent' &";
+        "cd %s; timeout --foreground 300 sh -c 'until [ -e go ]; do sleep 0.1; done; seq 100000 &&"
+            + " touch sent' &";
     assertThat(runNotification(mail.formatted(dir), 300).succeeded()).isTrue();
     Files.createFile(dir.resolve("go"));
     Waiting.until("the delivery", Duration.ofMinutes(1), () -> Files.exists(dir.resolve("sent")));
@@ -93,16 +126,18 @@ class ConfiguredCommandTest {
   void itEndsWithWhoeverHasStartedIt() throws Exception {
     Path pid = dir.resolve("pid");
     String command = "echo $$ >" + pid + "; exec sleep 600";
-    Process script = new ConfiguredCommand(UNIT, command, Map.of()).process();
-    script.outputWriter().append("600\n").flush();
-    while (!Files.exists(pid) || Files.size(pid) == 0) {
-      Thread.sleep(20); // nothing else tells
+    try (ConfiguredCommand process = new ConfiguredCommand(UNIT, command, Map.of())) {
+      FutureTask<ConfiguredCommand.Result> result =
+          new FutureTask<>(() -> process.run(600, () -> false));
+      Thread.ofVirtual().start(result);
+      Waiting.until(
+          "the start", Duration.ofMinutes(1), () -> Files.exists(pid) && Files.size(pid) > 0);
+      long number = Long.parseLong(Files.readString(pid).strip());
+      ProcessHandle sleeping = ProcessHandle.of(number).orElseThrow();
+      process.process().getOutputStream().close(); // as when the daemon is killed
+      sleeping.onExit().join();
+      assertThat(process.process().waitFor()).isZero();
+      assertThat(result.get().code()).isEmpty();
     }
-    long number = Long.parseLong(Files.readString(pid).strip());
-    ProcessHandle sleeping = ProcessHandle.of(number).orElseThrow();
-    script.outputWriter().close(); // as when the daemon is killed
-    sleeping.onExit().join();
-    assertThat(script.waitFor()).isZero();
-    assertThat(script.inputReader().readAllLines()).isEmpty();
   }
 }

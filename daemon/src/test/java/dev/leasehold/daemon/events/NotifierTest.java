@@ -118,6 +118,16 @@ class NotifierTest {
   }
 
   @Test
+  void aForgedAlarmIsSentAndDoesNotHoldUpTheNextOne() throws Exception {
+    Notifier notifier = notifier("printenv LEASEHOLD_LEVEL >>" + dir.resolve("told"));
+    String forged = "\0\ud800\uffff'" + "x".repeat(1 << 20);
+    notifier.take(begin(forged, "critical", forged, 0), 0);
+    notifier.take(end(forged), 0);
+    assertThat(told()).containsExactly("error", "ok");
+    assertThat(notifier.again()).isEmpty();
+  }
+
+  @Test
   void anUnsentErrorArrivesBeforeItsEndAndTheFailureIsAProblem() throws Exception {
     Notifier notifier = broken();
     notifier.take(begin("lease_lost", "warning", "at risk", 0), 0);
