@@ -72,7 +72,7 @@ final class BugReportCommand extends Subcommand {
 
   private static final Set<String> PUBLIC_KEYS =
       Stream.of(Key.values())
-          .filter(key -> key != Key.FENCE_COMMAND && key != Key.NOTIFY_COMMAND)
+          .filter(key -> !key.isPrivate())
           .map(Key::text)
           .collect(Collectors.toUnmodifiableSet());
 

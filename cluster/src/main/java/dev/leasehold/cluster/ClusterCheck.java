@@ -189,7 +189,7 @@ public record ClusterCheck(
         found.add(
             Topic.CONFIGURATION.warning(
                 "%s is set on %s, but not on %s".formatted(key.text(), having, lacking),
-                "add it to leasehold.conf there, and then: systemctl restart leasehold"));
+                "add it to %s there, and then: systemctl restart leasehold".formatted(key.file())));
       }
     }
     return found;

@@ -58,6 +58,36 @@ class HostSetupTest {
     assertThat(Files.readString(directory.resolve("host-1"))).doesNotContain("secret");
   }
 
+  @Test
+  void theAdviceSendsOnlyCommandsIntoThePrivateFile() throws Exception {
+    publish(
+        1,
+        "notify_command = 'a secret'; fence_command = 'a secret'; metrics_listen = 'a:1'",
+        false);
+    publish(2, "", false);
+
+    assertThat(ClusterCheck.lackingKeys(HostRecord.readAll(records())))
+        .map(it -> it.cause() + ": " + it.remedy())
+        .noneMatch(it -> it.contains("secret"))
+        .map(it -> it.replaceFirst(" .*add it to (\\S+).*", " $1"))
+        .containsExactly(
+            "fence_command leasehold.conf.private",
+            "notify_command leasehold.conf.private",
+            "metrics_listen leasehold.conf");
+  }
+
+  @Test
+  void aCommandInTheFileOfLibvirtIsSentIntoThePrivateFile() throws Exception {
+    ConfFile theirs =
+        ConfFile.parse("q.conf", "fence_command = 'secret'".getBytes(StandardCharsets.UTF_8));
+
+    assertThat(ConfigFiles.of(ConfFile.empty("l.conf"), theirs).remarks())
+        .singleElement()
+        .asString()
+        .contains("belongs in leasehold.conf.private")
+        .doesNotContain("secret");
+  }
+
   /** A record with a long value counts as damaged, and the host's timeout would be ignored. */
   @Test
   void aLongOrderOfRestartsDoesNotDamageTheRecord() throws Exception {

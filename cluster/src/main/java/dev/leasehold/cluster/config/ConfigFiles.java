@@ -210,7 +210,7 @@ public final class ConfigFiles {
   private void takeCommands(ConfFile file) throws ConfException {
     take(file, false);
     for (Map.Entry<Key, Found> entry : found.entrySet()) {
-      if (!Set.of(Key.FENCE_COMMAND, Key.NOTIFY_COMMAND).contains(entry.getKey())) {
+      if (!entry.getKey().isPrivate()) {
         throw new ConfException(
             entry.getValue().place(), entry.getKey().text() + " belongs in leasehold.conf");
       }
@@ -251,8 +251,9 @@ public final class ConfigFiles {
 
   /** The message for an unknown key, which suggests the nearest key or lists all of them. */
   private static String unknown(String text, boolean original) {
-    if (Key.of(text).isPresent()) {
-      return "the key " + text + " belongs in leasehold.conf: libvirt's plugin has no such key";
+    Optional<String> file = Key.of(text).map(Key::file);
+    if (file.isPresent()) {
+      return "the key " + text + " belongs in " + file.get() + ": libvirt's plugin has no such key";
     }
     List<String> keys =
         Arrays.stream(Key.values())

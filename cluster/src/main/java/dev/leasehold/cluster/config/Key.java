@@ -75,6 +75,16 @@ public enum Key {
     return ofTheOriginal;
   }
 
+  /** Whether the key's value may contain a secret, which must be neither shown nor made public. */
+  public boolean isPrivate() {
+    return this == FENCE_COMMAND || this == NOTIFY_COMMAND;
+  }
+
+  /** Returns the name of the file in which this key belongs. Every advice must name that file. */
+  public String file() {
+    return isPrivate() ? "leasehold.conf.private" : "leasehold.conf";
+  }
+
   /** The values that the key accepts. */
   KeyType type() {
     return type;

@@ -61,7 +61,9 @@ public final class SecretsCheck {
                 Topic.PERMISSIONS.warning(
                     "%s (%s) seems to have a password or a secret URL, which local users can read"
                         .formatted(key.text(), files.place(key).orElse("")),
-                    "put the secret into a file of mode 600, and give the program that file, as"
-                        + " with \"curl -K FILE\" or \"--password-script\""));
+                    "change the secret, put it into a file of mode 600, and give the program that"
+                        + " file, as with \"curl -K FILE\" or \"--password-script\"; keep the"
+                        + " command in "
+                        + key.file()));
   }
 }
