@@ -30,6 +30,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * The process that runs a command from the configuration, such as {@code fence_command}. The
@@ -200,20 +202,24 @@ public final class ConfiguredCommand implements AutoCloseable {
   private Result read() {
     Optional<Integer> code = Optional.empty();
     String last = "";
+    Pattern marked = Pattern.compile("(?s)(.*)" + mark + "(?: ([0-9]{1,3}))?");
     try {
       while (code.isEmpty() || children == Children.KILLED) {
-        String[] parts = endOfNextLine().split(mark, -1);
-        if (code.isEmpty() && !parts[0].isEmpty()) {
-          last = parts[0];
+        String line = endOfNextLine();
+        Matcher end = marked.matcher(line);
+        boolean isMarked = end.matches();
+        String output = isMarked ? end.group(1) : line;
+        if (code.isEmpty() && !output.isEmpty()) {
+          last = output;
         }
-        if (parts.length > 1) {
-          if (parts[1].isEmpty()) {
+        if (isMarked) {
+          if (end.group(2) == null) {
             break;
           }
-          code = Optional.of(Integer.valueOf(parts[1].strip()));
+          code = Optional.of(Integer.valueOf(end.group(2)));
         }
       }
-    } catch (IOException | NumberFormatException e) {
+    } catch (IOException e) {
       return new Result(Optional.empty(), "it was killed", false);
     }
     String silence = code.isPresent() ? "no output" : "it was stopped";

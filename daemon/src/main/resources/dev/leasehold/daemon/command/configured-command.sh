@@ -19,7 +19,7 @@ end() {
   kill "$watch"; exit 0
 }
 trap end TERM
-shell='(eval "$(cat)") 2>&1; echo "$0 $?"'
+shell='(eval "$(cat)") 2>&1; echo "'$mark' $?"'
 # The second "cat" takes the output when the daemon no longer reads it, so that no broken pipe ends a delivery.
 [ "$children" = KILLED ] || shell="{ $shell; } | { exec 3<&0; { cat; cat >/dev/null; } <&3 2>&- & }"
 if [ -d /run/systemd/system ] && command -v systemd-run >/dev/null; then
@@ -33,9 +33,9 @@ if [ -d /run/systemd/system ] && command -v systemd-run >/dev/null; then
   # "mail" needs a temporary file. If /tmp has no room, the command gets a directory in /run, which only root can use.
   probe='(f=$(mktemp) && exec >"$f" && rm "$f" && head -c 65536 /dev/zero) 2>/dev/null || export TMPDIR="$RUNTIME_DIRECTORY"'
   printf '%s\n' "$probe" "$text" | systemd-run --quiet --collect --pipe --wait --unit="$unit.service" --property=RuntimeMaxSec="$most" \
-    --property=RuntimeDirectory="$unit" --property=RuntimeDirectoryMode=0700 "$@" /bin/sh -c "$shell" "$mark" 2>&1 3<&- &
+    --property=RuntimeDirectory="$unit" --property=RuntimeDirectoryMode=0700 "$@" /bin/sh -c "$shell" 2>&1 3<&- &
 else
-  printf %s "$text" | timeout -k 5 "$most" /bin/sh -c "$shell" "$mark" 2>&1 3<&- &
+  printf %s "$text" | timeout -k 5 "$most" /bin/sh -c "$shell" 2>&1 3<&- &
   group=$!
 fi
 child=$!

@@ -31,6 +31,7 @@ class ConfiguredCommandTest {
     assertThat(run("echo one; echo two; exit 0", 300)).isEqualTo(result(0, "two"));
     assertThat(run("printf 'no switch'; exit 3", 300)).isEqualTo(result(3, "no switch"));
     assertThat(run("true", 300).succeeded()).isTrue();
+    assertThat(run("no-such-agent", 300).failure()).contains("exit code 127", "no-such-agent");
   }
 
   @Test
