@@ -22,6 +22,8 @@ later='sanlock libvirt-sanlock' # a host can install them without a network
 tools='virtnbdbackup guestfish virt-install linux-image-cloud-amd64'
 # The suite "trixie-mail" is Debian 13 with its default mailer, which a host can replace by Postfix.
 mail='exim4-daemon-light bsd-mailx'
+# The suite "trixie-ssh" is Debian 13 with an ssh server, and a program that records the network's traffic.
+ssh='openssh-server tcpdump'
 # The suite "trixie-cockpit" is Debian 13 with Cockpit, which gets administrative access through sudo.
 cockpit='cockpit sudo'
 # The suite "trixie-storage" is Debian 13 with the servers and clients of storage.sh, which starts the services that it needs.
@@ -52,6 +54,7 @@ tree() {
   case $suite in
   trixie-tools) extended_tree "$tree" "$tools" ''; return ;;
   trixie-mail) extended_tree "$tree" "$mail" '' postfix; return ;;
+  trixie-ssh) extended_tree "$tree" "$ssh" ''; return ;;
   trixie-cockpit) extended_tree "$tree" "$cockpit" ''; return ;;
   trixie-storage) extended_tree "$tree" "$storage" "$storage_services"; return ;;
   trixie-stock) extended_tree "$tree" "$stock" "$stock_services" 'sanlock lvm2-lockd'; return ;;

@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=sh
+# join-by-ssh.sh HOST_ID: prepares one of two connected hosts, on which root logs in to the other by ssh.
+set -e
+printf '%s\n' '127.0.0.1 localhost' '10.9.0.1 kvm1' '10.9.0.2 kvm2' >/etc/hosts
+[ -e /mnt/share/key ] || ssh-keygen -q -t ed25519 -N '' -f /mnt/share/key
+install -D -m 600 /mnt/share/key /root/.ssh/id_ed25519
+cp /mnt/share/key.pub /root/.ssh/authorized_keys
+ssh-keyscan kvm1 kvm2 >/root/.ssh/known_hosts
+
+# These hosts are one machine, and their share is not on a network.
+echo "0000000000000000000000000000000$1" >/etc/machine-id
+echo "host_uuid = \"1111111$1-aaaa-4aaa-8aaa-0000000000a$1\"" >>/etc/libvirt/libvirtd.conf
+echo 'shared_filesystems = [ "/mnt/share/images" ]' >>/etc/libvirt/qemu.conf
+install -d -m 777 /mnt/share/images
+systemctl restart systemd-journald libvirtd
+
+dpkg -i /mnt/share/leasehold*.deb
+printf '%s\n' 'io_timeout = 5' 'restart_reserve = 0' >>/etc/leasehold/leasehold.conf
