@@ -21,7 +21,7 @@ class EncryptedMigrationRuns {
 
   /** The BIOS loads this sector, which halts. The secret is there twice, as packets may cut one. */
   private static final String BOOT_SECTOR =
-      "%-510s\u0055\u00aa".formatted("\u00fa\u00f4\u00eb\u00fd" + SECRET.repeat(2));
+      "%-510sU\u00aa".formatted("\u00fa\u00f4\u00eb\u00fd" + SECRET.repeat(2));
 
   private static final String GUEST =
       """
