@@ -108,6 +108,11 @@ public final class GuestDisks {
         .toList();
   }
 
+  /** Whether the name of an image is a path outside {@code /dev}. */
+  public static boolean isFile(String image) {
+    return image.startsWith("/") && !image.startsWith("/dev/");
+  }
+
   /**
    * Whether a guest is a <i>local guest</i>, which needs no lease store because no other host
    * reaches any of its disks. Never touches shared storage.

@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -119,37 +120,45 @@ public record RunningGuest(
   }
 
   /**
-   * Like {@link #allWriters(Path, Map)}, without the guests that are starting, to which libvirt may
-   * not have given their images yet.
+   * Returns the status of each guest that has a process. Only changed status files are read,
+   * because the caller keeps {@code files} from one call to the next.
    */
-  public static List<RunningGuest> startedWriters(Path directory, Map<String, StatusFile> files) {
-    return writers(directory, files, it -> !it.isStarting());
+  public static List<DomainStatus> statuses(Path directory, Map<String, StatusFile> files) {
+    return List.copyOf(statusesByName(directory, files).values());
   }
 
-  private static List<RunningGuest> writers(
-      Path directory, Map<String, StatusFile> files, Predicate<DomainStatus> state) {
-    List<RunningGuest> found = new ArrayList<>();
+  private static Map<String, DomainStatus> statusesByName(
+      Path directory, Map<String, StatusFile> files) {
+    Map<String, DomainStatus> found = new LinkedHashMap<>();
     List<String> names = LibvirtFiles.names(directory);
     files.keySet().retainAll(Set.copyOf(names));
     for (String name : names) {
       files
           .computeIfAbsent(name, _ -> new StatusFile(directory, name))
           .readIfWritten()
-          .filter(state)
           // A status file may be left over from a guest that has ended while libvirt was down.
           .filter(status -> Files.exists(Path.of("/proc", Integer.toString(status.pid()))))
-          .map(
-              status ->
-                  new RunningGuest(
-                      name,
-                      status.pid(),
-                      disks(status.domain()),
-                      GuestDisks.belowExclusive(status.domain()),
-                      GuestDisks.unprotected(status.domain(), _ -> false)))
-          .filter(guest -> !guest.disks().isEmpty() || !guest.unidentified().isEmpty())
-          .ifPresent(found::add);
+          .ifPresent(status -> found.put(name, status));
     }
     return found;
+  }
+
+  private static List<RunningGuest> writers(
+      Path directory, Map<String, StatusFile> files, Predicate<DomainStatus> state) {
+    return statusesByName(directory, files).entrySet().stream()
+        .filter(it -> state.test(it.getValue()))
+        .map(it -> of(it.getKey(), it.getValue()))
+        .filter(guest -> !guest.disks().isEmpty() || !guest.unidentified().isEmpty())
+        .toList();
+  }
+
+  private static RunningGuest of(String name, DomainStatus status) {
+    return new RunningGuest(
+        name,
+        status.pid(),
+        disks(status.domain()),
+        GuestDisks.belowExclusive(status.domain()),
+        GuestDisks.unprotected(status.domain(), _ -> false));
   }
 
   private static List<String> disks(Domain domain) {

@@ -18,6 +18,7 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.host.GuestFiles;
+import dev.leasehold.ha.host.OpenImages;
 import dev.leasehold.ha.host.ReturnCheck;
 import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.ha.maintenance.Drain;
@@ -298,6 +299,7 @@ final class DrainSite implements Drain.DrainPort {
             Virsh::at,
             this::pace,
             StateDirectory.path(),
+            (name, links) -> OpenImages.of(name, links, Path.of(config.diskLeaseDir())),
             this::progress,
             terminal::printError);
     return new GuestMover(guest, machine.id(), config, store, ports);

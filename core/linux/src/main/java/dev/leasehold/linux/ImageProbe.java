@@ -8,7 +8,10 @@ import dev.leasehold.linux.ffi.Statx;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.List;
 import java.util.stream.Stream;
 
 /**
@@ -44,14 +47,31 @@ public final class ImageProbe {
         new ImageAccess(-Errno.EPERM, false));
   }
 
-  /** Whether a process has a file with this inode number open, or has ended. */
-  public static boolean isOpenIn(int pid, long inode) {
-    try (Stream<Path> descriptors = Files.list(ProcFile.of(pid).resolve("fd"))) {
-      return descriptors
-          .limit(MAX_DESCRIPTORS)
-          .anyMatch(it -> Statx.refresh(it.toString()) == inode);
+  /**
+   * Whether a path, with its present inode number, leads to a regular file that a process does not
+   * have open. False if that cannot be found out, as for a process that has ended.
+   */
+  public static boolean isOtherFile(String path, long inode, int pid) {
+    try (Stream<Path> listed = Files.list(ProcFile.of(pid).resolve("fd"))) {
+      List<Path> descriptors = listed.limit(MAX_DESCRIPTORS).toList();
+      return descriptors.size() < MAX_DESCRIPTORS
+          && descriptors.stream().noneMatch(it -> Statx.refresh(it.toString()) == inode)
+          && descriptors.stream().anyMatch(it -> Statx.refresh(it.toString()) >= 0)
+          && !isSpecial(path);
     } catch (IOException | UncheckedIOException e) {
-      return true;
+      return false;
+    }
+  }
+
+  /**
+   * Whether a path is known to lead to a device or a directory. QEMU has its own nodes of devices,
+   * and keeps no directory open.
+   */
+  public static boolean isSpecial(String path) {
+    try {
+      return !Files.readAttributes(Path.of(path), BasicFileAttributes.class).isRegularFile();
+    } catch (IOException | InvalidPathException e) {
+      return false;
     }
   }
 

@@ -13,28 +13,36 @@ import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.ha.host.GuestFiles;
+import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.libvirt.client.Availability;
 import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.Virsh;
+import dev.leasehold.libvirt.domain.Checkpoint;
+import dev.leasehold.libvirt.domain.DirectoryScan;
+import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
+import dev.leasehold.libvirt.domain.StatusFile;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Report;
 import dev.leasehold.storage.Reason;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.BiPredicate;
 
 /**
- * The daemon's connection to libvirt. It runs the {@link GuestWatch}, with or without HA, and
- * reports the guests that are halted or have lost an image. Thread-safe.
+ * The daemon's connection to libvirt. It runs the {@link GuestWatch}, with or without HA, reports
+ * the guests that are halted or have lost an image, and repairs their checkpoints. Thread-safe.
  */
 public final class GuestWatchService implements Service, LeaseListener {
   /** The least pause between two rounds, because a hostile QEMU can send events at any rate. */
@@ -43,6 +51,9 @@ public final class GuestWatchService implements Service, LeaseListener {
   private static final Duration BUSY_INTERVAL = Duration.ofMillis(500);
   private static final Duration IDLE_INTERVAL = Duration.ofHours(1);
   private static final Duration IMAGE_CHECK_INTERVAL = Duration.ofSeconds(5);
+
+  /** Short, because a script may begin a full backup right after a refused incremental one. */
+  private static final Duration CHECKPOINT_INTERVAL = Duration.ofMillis(500);
 
   /**
    * For how long paused guests are resumed after an outage. A file server may refuse locks for its
@@ -76,7 +87,11 @@ public final class GuestWatchService implements Service, LeaseListener {
         Virsh.ofThisHost(
             config.libvirtUri(), context.environment().runDirectory().resolve("leasehold.libvirt"));
     this.watch = new GuestWatch(libvirt, new ThisHost());
-    this.images = new ImageAlarms(ConfigFiles.RUNNING_GUESTS, context.problems()::isOpen);
+    this.images =
+        new ImageAlarms(
+            ConfigFiles.RUNNING_GUESTS,
+            config.hostName().orElseGet(HostName::current),
+            context.problems()::isOpen);
   }
 
   /** Returns this host's libvirt. */
@@ -99,6 +114,35 @@ public final class GuestWatchService implements Service, LeaseListener {
     subscription = Optional.of(libvirt.subscribe(watch));
     Threads.start("leasehold-guest-watch", this::keepWorking);
     Threads.start("leasehold-images", this::keepCheckingImages);
+    Threads.start("leasehold-checkpoints", this::keepRepairingCheckpoints);
+  }
+
+  private void keepRepairingCheckpoints() {
+    Path directory = ConfigFiles.RUNNING_GUESTS;
+    Map<String, StatusFile> files = new HashMap<>();
+    DirectoryScan<List<DomainStatus>> guests =
+        new DirectoryScan<>(directory, () -> RunningGuest.statuses(directory, files));
+    CheckpointRepair repair =
+        new CheckpointRepair(libvirt, Checkpoint::directoryOf, context.log()::info);
+    while (!closed) {
+      try {
+        if (watch.availability() == Availability.CONNECTED) {
+          repair.poll(guests.current(), this::hasValidLeases, context.clock().wallTime());
+        }
+      } catch (RuntimeException e) {
+        context.log().warn("the checkpoints of guests cannot be checked: " + Reason.of(e));
+        context.tasks().sleep(IMAGE_CHECK_INTERVAL);
+      }
+      context.tasks().sleep(CHECKPOINT_INTERVAL);
+    }
+  }
+
+  private boolean hasValidLeases(UUID guest) {
+    return context.manager().leases().snapshot().holdersOf(LeaseSnapshot::granted).stream()
+        .anyMatch(
+            holder ->
+                holder.label().guestUuid().equals(Optional.of(guest))
+                    && holder.killAttempts() == 0);
   }
 
   private void keepCheckingImages() {
@@ -189,11 +233,7 @@ public final class GuestWatchService implements Service, LeaseListener {
 
     @Override
     public boolean hasValidLeases(Guest guest) {
-      return context.manager().leases().snapshot().holdersOf(LeaseSnapshot::granted).stream()
-          .anyMatch(
-              holder ->
-                  holder.label().guestUuid().equals(Optional.of(guest.uuid()))
-                      && holder.killAttempts() == 0);
+      return GuestWatchService.this.hasValidLeases(guest.uuid());
     }
 
     /** The previous daemon may have been the one that saw the outage end. */

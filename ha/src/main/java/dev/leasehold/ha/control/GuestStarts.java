@@ -19,6 +19,10 @@ import java.util.function.Consumer;
  * Thread-safe.
  */
 public interface GuestStarts {
+  /** The end of a message about a guest whose backing files are in doubt. */
+  String BEWARE_OF_HEADERS =
+      "; any other start gives the guest each file that \"qemu-img info -U --backing-chain IMAGE\""
+          + " names, so start it only if those are its own";
 
   /** Whether a call would be answered now. libvirt's socket starts a daemon that is dormant. */
   boolean canCallLibvirt();

@@ -101,10 +101,8 @@ public final class StartGate {
     if (isUnattended()) {
       throw noted(
           LeaseFailure.unavailable(
-              ("libvirt's status file of guest %s cannot be read, so its images cannot be checked;"
-                   + " look at their backing files with \"qemu-img info\", and start the guest by"
-                   + " hand")
-                  .formatted(guest.name())));
+              "libvirt's status file of guest %s cannot be read, so its images cannot be checked%s"
+                  .formatted(guest.name(), GuestStarts.BEWARE_OF_HEADERS)));
     }
   }
 
@@ -218,8 +216,8 @@ public final class StartGate {
     } catch (IOException e) {
       unknown =
           Optional.of(
-              "the backing files of guest %s cannot be checked: %s; start it by hand"
-                  .formatted(guest.name(), Reason.of(e)));
+              "the backing files of guest %s cannot be checked: %s%s"
+                  .formatted(guest.name(), Reason.of(e), GuestStarts.BEWARE_OF_HEADERS));
     }
     if (unknown.isPresent()) {
       throw LeaseFailure.unavailable(unknown.get());

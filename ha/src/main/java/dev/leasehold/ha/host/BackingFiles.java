@@ -59,6 +59,11 @@ public final class BackingFiles {
 
   private static final long HAS_DATA_FILE = 1 << 2;
 
+  /** The offset of the autoclear features, which a header has from version 3 on. */
+  private static final int AUTOCLEAR = 88;
+
+  private static final long HAS_BITMAPS = 1;
+
   /** The offset of the length of the header, which the header extensions follow. */
   private static final int HEADER_LENGTH = 100;
 
@@ -158,9 +163,9 @@ public final class BackingFiles {
         .map(
             why ->
                 why
-                    + "; if that is right, start the guest by hand, and for later starts copy the"
-                    + " disk's <backingStore> or <dataStore> from \"virsh dumpxml\" into \"virsh"
-                    + " edit\"; else find out who has changed the image");
+                    + "; do not start the guest, because it would get that file. If you have made"
+                    + " this change yourself, name the file in the disk's <backingStore> or"
+                    + " <dataStore> with \"virsh edit\"; else find out who has changed the image");
   }
 
   /**
@@ -169,8 +174,7 @@ public final class BackingFiles {
    * the UEFI variables of another guest. The writer of the header gains nothing by a file on shared
    * storage, or by one beside the image.
    */
-  private static Optional<String> hiddenDataFile(
-      DomainXml definition, Predicate<String> isDoubted) {
+  static Optional<String> hiddenDataFile(DomainXml definition, Predicate<String> isDoubted) {
     return definition.qcow2WithoutDataFile(ConfigFiles.RUNNING_GUESTS).stream()
         .filter(isDoubted)
         .flatMap(image -> dataFileRefusal(image).stream())
@@ -257,6 +261,18 @@ public final class BackingFiles {
           name.contains(":") ? name : Path.of(image).resolveSibling(name).toString());
     } catch (IOException | IndexOutOfBoundsException | InvalidPathException e) {
       return Optional.empty(); // The image is missing, or is no qcow2 image.
+    }
+  }
+
+  /** Whether the header of an image can be read, and says that the image has bitmaps. */
+  public static boolean hasBitmaps(String image) {
+    try {
+      ByteBuffer header = headerOf(image);
+      return header.getInt(0) == MAGIC
+          && header.getInt(VERSION) >= 3
+          && (header.getLong(AUTOCLEAR) & HAS_BITMAPS) != 0;
+    } catch (IOException | IndexOutOfBoundsException e) {
+      return false;
     }
   }
 

@@ -12,12 +12,14 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 
 /**
  * Prepares the libvirt of a guest's next host, for a failover, a drain and {@code leasehold
  * migrate} alike. Blocks while that libvirt does.
  */
 public record Destination(Libvirt libvirt) {
+  private static final String NO_CHECKPOINTS = "its checkpoints have not moved: ";
 
   /** Activates the logical volumes of a guest on this host. */
   public static void activateVolumes(GuestRecord guest) throws IOException {
@@ -46,6 +48,30 @@ public record Destination(Libvirt libvirt) {
   private static void requireAnswer(LibvirtException e) throws LibvirtException {
     if (!e.isRefusal()) {
       throw e;
+    }
+  }
+
+  /** Like {@link #listCheckpoints}, with the checkpoints that another libvirt has. */
+  public Optional<String> copyCheckpoints(UUID guest, Libvirt from) {
+    try {
+      return listCheckpoints(guest, from.checkpoints(guest));
+    } catch (LibvirtException e) {
+      return Optional.of(NO_CHECKPOINTS + e.message());
+    }
+  }
+
+  /**
+   * Gives libvirt the checkpoints of a guest, and returns a clause about a failure. Their bitmaps
+   * lie in the guest's images.
+   */
+  public Optional<String> listCheckpoints(UUID guest, List<String> checkpoints) {
+    try {
+      for (String xml : checkpoints) {
+        libvirt.redefineCheckpoint(guest, xml);
+      }
+      return Optional.empty();
+    } catch (LibvirtException e) {
+      return Optional.of(NO_CHECKPOINTS + e.message());
     }
   }
 

@@ -127,12 +127,17 @@ public final class DiskIdentities {
       if (had.isPresent() && here.isPresent() && !had.get().isSame(here.get(), isSameHost)) {
         return Optional.of(
             ("%s is not what the guest had: it was %s on host %s, and is %s on this host; mount the"
-                    + " right storage there, or start the guest by hand if this one is meant")
+                    + " right storage there, or put the original back. %s")
                 .formatted(
                     path,
                     had.get().description(),
                     record.run().host(),
-                    here.get().description().replaceFirst("^a ", "another ")));
+                    here.get().description().replaceFirst("^a ", "another "),
+                    domain.disks().stream().anyMatch(it -> it.below().contains(path))
+                        ? "Do not start the guest until this file is the original or an exact copy,"
+                              + " because any other content destroys its disk"
+                        : "A start on this one discards all that the guest has written only to the"
+                              + " original"));
       }
     }
     return Optional.empty();

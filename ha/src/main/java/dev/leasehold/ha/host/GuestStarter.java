@@ -125,7 +125,7 @@ public record GuestStarter(
             .orElseThrow(() -> new IOException("it is not defined on this host"));
     Vetted vetted = BackingFiles.asInLastRun(persistent, parse(images));
     if (vetted.unfit().isPresent()) {
-      throw new IOException(vetted.unfit().get() + "; start it by hand");
+      throw new IOException(vetted.unfit().get() + BEWARE_OF_HEADERS);
     }
     libvirt.create(vetted.xml().text(), newDeadline());
   }

@@ -9,6 +9,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.libvirt.client.Libvirt;
+import dev.leasehold.libvirt.domain.Checkpoint;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.domain.SnapshotList;
@@ -56,7 +57,7 @@ public record OldDefinitions(Libvirt libvirt, Path state) {
       requireLocal(GuestFiles.defined(name));
       Path _ = keep(name + ".xml", left.xml());
       keepAll(name + ".snapshots", SnapshotList.directoryOf(name));
-      keepAll(name + ".checkpoints", checkpointsOf(name));
+      keepAll(name + ".checkpoints", Checkpoint.directoryOf(name));
       if (GuestFiles.of(name).isPresent()
           || DefinitionFiles.read(guest, name)
               .filter(it -> it.written().equals(left.written()))
@@ -138,11 +139,6 @@ public record OldDefinitions(Libvirt libvirt, Path state) {
 
   private static String textOf(SnapshotList list) {
     return String.join("\n", list.snapshots().stream().map(SnapshotList.Snapshot::xml).toList());
-  }
-
-  /** Returns the directory in which libvirt keeps the metadata of a guest's checkpoints. */
-  public static Path checkpointsOf(String guest) {
-    return Path.of("/var/lib/libvirt/qemu/checkpoint", guest);
   }
 
   private static void requireLocal(Path file) throws IOException {

@@ -256,7 +256,10 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
       refusal = new SymbolicLinks(leaseDirectory()).refusal(found, recorded, QemuUid.ofThisHost());
     } catch (IOException e) {
       refusal =
-          Optional.of("QEMU's user is not known: " + Reason.of(e) + "; start the guest by hand");
+          Optional.of(
+              "QEMU's user is not known: "
+                  + Reason.of(e)
+                  + "; the links in the guest's paths cannot be checked without it");
     }
     if (refusal.isPresent()) {
       throw LeaseFailure.unavailable(refusal.get());

@@ -97,7 +97,7 @@ final class SymbolicLinks {
         .findFirst()
         .map(
             now ->
-                "%s leads through a link that the guest is not known to have been started with (%s); if that link is right, start the guest by hand, and without HA put the real path into its definition; else find out who has made it"
+                "%s leads through a link that the guest is not known to have been started with (%s); unless you have made that link yourself, do not start the guest, because it would get the file behind the link; put the original file back, and find out who has made the link"
                     .formatted(now.path(), String.join(", ", now.links())));
   }
 

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.maintenance;
 
+import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.ha.host.DefinitionFiles;
 import dev.leasehold.ha.host.Destination;
 import dev.leasehold.ha.host.DiskSuccession;
 import dev.leasehold.ha.host.GuestFiles;
 import dev.leasehold.ha.host.OldDefinitions;
+import dev.leasehold.ha.host.OpenImages;
 import dev.leasehold.ha.host.ParkingRequests;
 import dev.leasehold.ha.host.RemoteCheck;
 import dev.leasehold.ha.maintenance.Drain.HostedGuest;
@@ -19,6 +22,7 @@ import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.PathLinks;
 import dev.leasehold.ha.record.Policy.Activation;
 import dev.leasehold.ha.record.Policy.HandOver;
 import dev.leasehold.lease.Clock;
@@ -27,12 +31,16 @@ import dev.leasehold.libvirt.client.DomainState;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.client.Virsh;
+import dev.leasehold.libvirt.domain.Checkpoint;
+import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainXml;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.domain.SnapshotList;
+import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -91,6 +99,12 @@ public final class GuestMover {
   private static final Duration RELEASE = Duration.ofSeconds(30);
 
   /**
+   * Where virsh finds the definitions of migrating guests. This directory is not on the system
+   * disk, whose failure may be the reason for a drain.
+   */
+  private static final Path MIGRATING = LastStart.directory().resolveSibling("migrating");
+
+  /**
    * What a move needs of this host.
    *
    * @param libvirtAt connects to the libvirt at a URI
@@ -105,8 +119,16 @@ public final class GuestMover {
       Function<String, Libvirt> libvirtAt,
       Supplier<StoragePace> pace,
       Path state,
+      Images images,
       Consumer<String> progress,
       Consumer<String> warning) {}
+
+  /** Finds the files that a guest of this host has open. */
+  @FunctionalInterface
+  public interface Images {
+    /** Examines the named guest, given the symbolic links in its record. */
+    OpenImages of(String guest, List<PathLinks> recorded) throws IOException;
+  }
 
   private final Ports ports;
   private final LeaseholdConfig config;
@@ -180,16 +202,32 @@ public final class GuestMover {
         return inactive.map(MigrationFailure::lasting);
       }
       new Destination(there).refreshPools(here.migratableXml(uuid));
-      Optional<String> xml =
-          isPersistent && hasOlderDefinition() ? Optional.of(definition()) : Optional.empty();
       Optional<String> unparked = parkSnapshots(host, isCancelled);
       if (unparked.isPresent()) {
         return unparked.map(MigrationFailure::temporary);
       }
-      watch(
-          here.migrate(uuid, uri, isPersistent, xml, config.maintenance().optionsFor(host)),
-          host,
-          isCancelled);
+      Optional<String> persistent = isPersistent ? Optional.of(definition()) : Optional.empty();
+      OpenImages images = openImages();
+      // libvirt's own definition for the destination lacks the backing files.
+      String running = images.withChains(here.migratableXml(uuid));
+      Optional<String> refusal = images.refusal(running);
+      if (refusal.isPresent()) {
+        return refusal.map(MigrationFailure::temporary);
+      }
+      try (OpenDirectory directory = OpenDirectory.createWithParents(MIGRATING)) {
+        Path file = MIGRATING.resolve(uuid.toString());
+        AtomicFile.replace(
+            directory,
+            uuid.toString(),
+            out -> out.write(running.getBytes(StandardCharsets.UTF_8)),
+            0600);
+        try {
+          List<String> options = config.maintenance().optionsFor(host);
+          watch(here.migrate(uuid, uri, file, persistent, options), host, images, isCancelled);
+        } finally {
+          boolean _ = directory.remove(uuid.toString());
+        }
+      }
     } catch (LibvirtException e) {
       // The call also fails if its connection is lost after the switch-over.
       if (process().isPresent() || !runsOn(there)) {
@@ -198,6 +236,10 @@ public final class GuestMover {
     }
     moveDefinition(host);
     return Optional.empty();
+  }
+
+  private OpenImages openImages() throws IOException {
+    return ports.images().of(name, record().map(it -> it.guest().paths()).orElse(List.of()));
   }
 
   /**
@@ -272,6 +314,10 @@ public final class GuestMover {
     return Optional.empty();
   }
 
+  private boolean hasCheckpoints() {
+    return !LibvirtFiles.names(Checkpoint.directoryOf(name)).isEmpty();
+  }
+
   private boolean hasSnapshotFiles() {
     return !LibvirtFiles.names(SnapshotList.directoryOf(name)).isEmpty();
   }
@@ -331,15 +377,23 @@ public final class GuestMover {
         : MigrationFailure.of(error);
   }
 
-  private void watch(Libvirt.Migration migration, String host, BooleanSupplier isCancelled)
+  private void watch(
+      Libvirt.Migration migration, String host, OpenImages images, BooleanSupplier isCancelled)
       throws LibvirtException {
     BooleanSupplier isLate = deadline(BEGIN);
     boolean hasBegun = false;
     do {
       String progress = convergence.note(migration.percent(), ports.clock().bootNanos());
       ports.progress().accept("migrating %s to %s: %s".formatted(name, host, progress));
-      boolean migrates = process().filter(it -> it.status().migrates()).isPresent();
-      hasBegun |= migrates || process().isEmpty();
+      Optional<DomainStatus> status = process().map(GuestFiles::status);
+      boolean migrates = status.filter(DomainStatus::migrates).isPresent();
+      // A snapshot may have come before libvirt began. The destination would get the old images.
+      if (!hasBegun && status.filter(it -> !images.hasSameDisks(it)).isPresent()) {
+        migration.cutOff();
+        var _ = migrates ? failureOf(() -> here.abortJob(uuid)) : Optional.empty();
+        throw LibvirtException.refused("its disks or snapshots have just changed; try again");
+      }
+      hasBegun |= migrates || status.isEmpty();
       if (!hasBegun && isLate.getAsBoolean()) {
         migration.cutOff();
         throw LibvirtException.unanswered(
@@ -385,21 +439,22 @@ public final class GuestMover {
   public Optional<String> restartOn(String host, LastCheck check) throws IOException {
     Libvirt there = ports.libvirtAt().apply(config.maintenance().uriOf(host));
     String xml = definition();
+    Boot boot = nextBoot();
     keepsStandby = needsStandby(there);
     // The guest is not shut down unless the other host answers, and accepts the definition.
     Optional<String> failure =
         failureOf(isPersistent ? () -> there.define(xml) : there::ping)
             .or(() -> failureOf(() -> new Destination(there).refreshPools(xml)));
     if (failure.isEmpty()) {
-      failure = shutDown(check);
+      failure = shutDown(check, boot);
     }
     if (failure.isPresent()) {
       return failure;
     }
     ports.progress().accept("starting " + name + " on " + host);
-    failure = start(there, xml);
+    failure = start(there, boot);
     if (failure.isPresent() && !runsOn(there)) {
-      return Optional.of(failure.get() + "; " + outcomeOfTakeBack(start(here, xml)));
+      return Optional.of(failure.get() + "; " + outcomeOfTakeBack(start(here, boot)));
     }
     moveDefinition(host);
     return Optional.empty();
@@ -412,14 +467,16 @@ public final class GuestMover {
    */
   public Optional<String> handOver(GuestRecord record, String host, LastCheck check)
       throws IOException {
-    String xml = definition();
+    Boot boot = nextBoot();
+    // The daemon may remove the checkpoints here as soon as another host runs the guest.
+    List<String> checkpoints = hasCheckpoints() ? here.checkpoints(uuid) : List.of();
     GuestRecord.Run run = record.run();
     Instant until = ports.clock().wallTime().plus(HAND_OVER_COUNTS);
     HandOver move = new HandOver(run.machine(), run.pid(), run.noted(), host, until);
     store.orElseThrow().change(uuid.toString(), it -> it.withHandOver(Optional.of(move)));
     Optional<String> failure;
     try {
-      failure = shutDown(check);
+      failure = shutDown(check, boot);
       if (failure.isPresent()) {
         return failure;
       }
@@ -428,12 +485,16 @@ public final class GuestMover {
       endHandOver();
     }
     if (failure.isPresent()) {
-      Optional<String> outcome = takeBackUnlessMoved(record, xml);
+      Optional<String> outcome = takeBackUnlessMoved(record, boot);
       if (outcome.isPresent()) {
         return Optional.of(failure.get() + "; " + outcome.get());
       }
     }
     // The new host has taken the definition, its autostart and the snapshots from the record.
+    String next = checkpoints.isEmpty() ? host : record().map(it -> it.run().host()).orElse(host);
+    new Destination(ports.libvirtAt().apply(config.maintenance().uriOf(next)))
+        .listCheckpoints(uuid, checkpoints)
+        .ifPresent(it -> ports.warning().accept("guest " + name + " has moved, but " + it));
     removeDefinition(Optional.empty());
     return Optional.empty();
   }
@@ -445,10 +506,10 @@ public final class GuestMover {
    * <p>A slow or hanging start on another host keeps the leases for longer than the hand-over. The
    * start here is repeated meanwhile, because that host may die without changing the record.
    */
-  private Optional<String> takeBackUnlessMoved(GuestRecord left, String xml) {
+  private Optional<String> takeBackUnlessMoved(GuestRecord left, Boot boot) {
     long end = ports.clock().bootNanos() + START.toNanos();
     while (!isRecorded(GuestRecord::isForgotten)) {
-      Optional<String> failure = start(here, xml);
+      Optional<String> failure = start(here, boot);
       if (failure.isEmpty() || process().isPresent()) {
         return Optional.of(outcomeOfTakeBack(failure));
       }
@@ -543,8 +604,30 @@ public final class GuestMover {
     return store.isPresent() ? store.get().record(uuid) : Optional.empty();
   }
 
-  private Optional<String> shutDown(LastCheck check) throws IOException {
-    Optional<String> objection = check.objection();
+  /** How the guest boots after its shutdown: by this definition, and only with these images. */
+  private record Boot(String xml, OpenImages images) {
+    Optional<String> refusal() {
+      try {
+        return images.refusal(xml);
+      } catch (IOException e) {
+        return Optional.of("its images cannot be checked: " + Reason.of(e));
+      }
+    }
+  }
+
+  /**
+   * Plans the guest's next boot. If its persistent definition has a new disk, whose backing files
+   * are not known, the guest boots as it runs now.
+   */
+  private Boot nextBoot() throws IOException {
+    OpenImages images = openImages();
+    String xml = images.withChains(definition());
+    return new Boot(
+        OpenImages.namesAllImages(xml) ? xml : images.withChains(here.migratableXml(uuid)), images);
+  }
+
+  private Optional<String> shutDown(LastCheck check, Boot boot) throws IOException {
+    Optional<String> objection = check.objection().or(boot::refusal);
     if (objection.isPresent()) {
       return Optional.of("it was not shut down, because " + objection.get());
     }
@@ -566,17 +649,15 @@ public final class GuestMover {
   }
 
   /**
-   * Starts the guest. Any saved memory is older than the run that has just ended, and is discarded.
+   * Starts the guest. Any saved memory is older than the run that has just ended, and is not used.
    * The start is repeated while it is refused because this host is still releasing the leases.
    */
-  private Optional<String> start(Libvirt libvirt, String xml) {
+  private Optional<String> start(Libvirt libvirt, Boot boot) {
     BooleanSupplier isReleaseLate = deadline(RELEASE);
     BooleanSupplier isGivenUp = deadline(START);
     while (true) {
       Optional<String> failure =
-          isPersistent
-              ? failureOf(() -> libvirt.start(uuid, true, isGivenUp))
-              : failureOf(() -> libvirt.create(xml, isGivenUp));
+          boot.refusal().or(() -> failureOf(() -> libvirt.create(boot.xml(), isGivenUp)));
       if (failure.filter(message -> message.contains(" is in use by ")).isEmpty()
           || isReleaseLate.getAsBoolean()) {
         return failure;
@@ -640,10 +721,8 @@ public final class GuestMover {
     Optional<String> obstacle =
         failureOf(() -> there.setAutostart(uuid, defined.get().hasAutostart()))
             .map(it -> "its autostart setting has not moved: " + it);
-    if (obstacle.isEmpty() && !LibvirtFiles.names(OldDefinitions.checkpointsOf(name)).isEmpty()) {
-      obstacle =
-          failureOf(() -> Virsh.at(config.libvirtUri()).copyCheckpoints(uuid, there))
-              .map(it -> "its checkpoints have not moved: " + it);
+    if (obstacle.isEmpty() && hasCheckpoints()) {
+      obstacle = new Destination(there).copyCheckpoints(uuid, here);
     }
     if (parked.isEmpty() && hasSnapshotFiles()) {
       obstacle = Optional.of("only this host has the list of its snapshots");

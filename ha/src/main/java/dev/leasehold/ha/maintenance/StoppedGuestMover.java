@@ -172,6 +172,12 @@ public record StoppedGuestMover(
     // A guest whose failover was held back gets its autostart when a person has started it.
     libvirt.setAutostart(record.uuid(), record.guest().autostart() && !record.wantsFailover());
     here.listSnapshots(kept).ifPresent(notice);
+    if (liveOfferOf(record.run()).isPresent()) {
+      // Without the checkpoints, the next backup is a full one at worst.
+      var _ =
+          here.copyCheckpoints(
+              record.uuid(), Virsh.at(config.maintenance().uriOf(record.run().host())));
+    }
     return DefinitionFiles.read(record.uuid(), name)
         .orElseThrow(() -> new IOException("libvirt has not written " + GuestFiles.defined(name)));
   }

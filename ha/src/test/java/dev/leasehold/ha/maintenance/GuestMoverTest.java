@@ -7,6 +7,7 @@ import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.ha.host.OpenImages;
 import dev.leasehold.ha.maintenance.Drain.HostedGuest;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
@@ -19,12 +20,17 @@ import dev.leasehold.lease.Pause;
 import dev.leasehold.libvirt.client.DomainState;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.domain.DomainStatus;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.lang.reflect.Proxy;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -60,6 +66,22 @@ class GuestMoverTest implements Clock, Pause {
   private StoragePace pace = StoragePace.FAST;
   private Stage stage;
   private Stage afterFiveMinutes;
+  private boolean isReplacedInShutdown;
+  private final List<String> created = new ArrayList<>();
+
+  @Test
+  void aGuestIsTakenBackWithTheChainThatItHad() throws Exception {
+    assertThat(move(FAILED, FAILED).orElseThrow()).endsWith("it was restarted here");
+    assertThat(created).singleElement().asString().contains("<backingStore></backingStore>");
+  }
+
+  @Test
+  void aGuestIsNotTakenBackOntoAnImageThatWasReplacedDuringItsShutdown() throws Exception {
+    isReplacedInShutdown = true;
+
+    assertThat(move(FAILED, FAILED).orElseThrow()).contains(image() + " was removed or replaced");
+    assertThat(created).isEmpty();
+  }
 
   @Test
   void aSlowStartThatHasTheLeasesIsWaitedFor() throws Exception {
@@ -114,29 +136,63 @@ class GuestMoverTest implements Clock, Pause {
             home.resolve("kvm1"),
             () -> Optional.of(new UUID(1, 1)));
     enter(first);
+    DomainStatus status =
+        DomainStatus.parse(
+                "<domstatus state='running' pid='%d'>%s</domstatus>"
+                    .formatted(ProcessHandle.current().pid(), definition("<backingStore/>")),
+                home)
+            .orElseThrow();
     afterFiveMinutes = later;
     Libvirt libvirt =
         (Libvirt)
             Proxy.newProxyInstance(
                 Libvirt.class.getClassLoader(),
                 new Class<?>[] {Libvirt.class},
-                (_, method, _) -> answer(method.getName()));
-    return new GuestMover(
+                (_, method, arguments) -> answer(method.getName(), arguments));
+    GuestMover mover =
+        new GuestMover(
             new HostedGuest(ON_KVM1.uuid(), ON_KVM1.guest().name(), 42, 1, false),
             "m1",
             ConfigFiles.of(ConfFile.empty("l"), ConfFile.empty("q")).config(),
             Optional.of(store),
             new GuestMover.Ports(
-                this, this, _ -> libvirt, () -> pace, home, _ -> {}, System.err::println))
-        .handOver(ON_KVM1, "kvm2", Optional::empty);
+                this,
+                this,
+                _ -> libvirt,
+                () -> pace,
+                home,
+                (_, links) -> new OpenImages(status, links, home),
+                _ -> {},
+                System.err::println));
+    try (InputStream _ = Files.newInputStream(Files.writeString(image(), "data"))) {
+      return mover.handOver(ON_KVM1, "kvm2", Optional::empty);
+    }
+  }
+
+  private Path image() {
+    return home.resolve("disk.qcow2");
+  }
+
+  private String definition(String chain) {
+    return ("<domain type='qemu'><name>g</name><uuid>%s</uuid><devices><disk type='file'><driver"
+                + " type='qcow2'/><source file='%s'/>%s<target"
+                + " dev='vda'/></disk></devices></domain>")
+        .formatted(ON_KVM1.uuid(), image(), chain);
   }
 
   /** Answers for both hosts: kvm2 is asked for the guest's state, and kvm1 for all else. */
-  private Object answer(String call) throws LibvirtException {
+  private Object answer(String call, Object[] arguments) throws IOException {
+    if (call.equals("shutdown") && isReplacedInShutdown) {
+      Files.move(
+          Files.createTempFile(home, "new", ""), image(), StandardCopyOption.REPLACE_EXISTING);
+    }
     if (call.equals("create") && stage.hasLeases()) {
       throw LibvirtException.refused("its disk is in use by a guest on host kvm2");
     }
-    return call.equals("state") ? stage.state() : "";
+    if (call.equals("create")) {
+      created.add((String) arguments[0]);
+    }
+    return call.equals("state") ? stage.state() : definition("");
   }
 
   private void enter(Stage next) {

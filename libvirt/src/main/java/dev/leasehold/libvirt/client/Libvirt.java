@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.client;
 
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
@@ -79,6 +81,24 @@ public interface Libvirt extends Capabilities {
   /** Removes a snapshot from libvirt's list. Its data stays in the guest's images. */
   void forgetSnapshot(UUID guest, String name) throws LibvirtException;
 
+  /** Returns the metadata of a guest's checkpoints, each one after its parent. */
+  List<String> checkpoints(UUID guest) throws LibvirtException;
+
+  /** Adds a checkpoint whose bitmaps exist in a guest's images to libvirt's list. */
+  void redefineCheckpoint(UUID guest, String xml) throws LibvirtException;
+
+  /** Removes a checkpoint from libvirt's list. Its bitmaps stay in the guest's images. */
+  void forgetCheckpoint(UUID guest, String name) throws LibvirtException;
+
+  /**
+   * Returns the bitmaps of each image of a running guest, by the image's name in QEMU. libvirt
+   * marks the guest as tainted until it stops.
+   */
+  Map<String, List<Bitmap>> bitmaps(UUID guest) throws LibvirtException;
+
+  /** Has a guest's QEMU remove bitmaps from its images. */
+  void removeBitmaps(UUID guest, List<Bitmap> bitmaps) throws LibvirtException;
+
   /** Refreshes a storage pool unless libvirt knows this volume of it. */
   void findVolume(String pool, String volume) throws LibvirtException;
 
@@ -111,14 +131,14 @@ public interface Libvirt extends Capabilities {
    * Begins a live migration. It is the one call without a deadline, so the caller must watch it.
    *
    * @param destination the URI of the other host's libvirt
-   * @param isPersistent whether the guest is defined on the other host
-   * @param persistentXml the definition for the other host, unless it is the one on this host
+   * @param runningXml a file with the definition by which the other host runs the guest
+   * @param persistentXml the definition that the other host stores; empty for a transient guest
    * @param options further options of {@code virsh migrate}, from the configuration
    */
   Migration migrate(
       UUID guest,
       String destination,
-      boolean isPersistent,
+      Path runningXml,
       Optional<String> persistentXml,
       List<String> options)
       throws LibvirtException;
@@ -129,7 +149,7 @@ public interface Libvirt extends Capabilities {
   /** A migration that is under way. Not thread-safe. */
   interface Migration {
     /**
-     * Waits for up to a second, and returns whether the migration has succeeded.
+     * Waits for a tenth of a second, and returns whether the migration has succeeded.
      *
      * @throws LibvirtException if it has failed, or if the connection was lost
      */

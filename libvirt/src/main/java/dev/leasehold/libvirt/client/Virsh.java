@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -348,23 +349,44 @@ public final class Virsh implements Libvirt {
                 "--checkpoints-metadata"));
   }
 
-  /**
-   * Gives another libvirt the list of a guest's checkpoints. Their bitmaps lie in the guest's
-   * images.
-   */
-  public void copyCheckpoints(UUID guest, Virsh to) throws LibvirtException {
+  @Override
+  public List<String> checkpoints(UUID guest) throws LibvirtException {
     String names = ask("", List.of("checkpoint-list", guest.toString(), "--topological", "--name"));
+    List<String> all = new ArrayList<>();
     for (String name : names.lines().filter(it -> !it.isEmpty()).toList()) {
-      String xml =
-          ask(
-              "",
-              List.of(
-                  "checkpoint-dumpxml",
-                  guest.toString(),
-                  "--no-domain",
-                  "--checkpointname=" + name));
-      String _ = to.ask(xml, List.of("checkpoint-create", guest.toString(), INPUT, "--redefine"));
+      String option = "--checkpointname=" + name;
+      all.add(ask("", List.of("checkpoint-dumpxml", guest.toString(), "--no-domain", option)));
     }
+    return all;
+  }
+
+  @Override
+  public void redefineCheckpoint(UUID guest, String xml) throws LibvirtException {
+    String _ = ask(xml, List.of("checkpoint-create", guest.toString(), INPUT, "--redefine"));
+  }
+
+  @Override
+  public void forgetCheckpoint(UUID guest, String name) throws LibvirtException {
+    call("checkpoint-delete", guest.toString(), "--metadata", "--checkpointname=" + name);
+  }
+
+  @Override
+  public Map<String, List<Bitmap>> bitmaps(UUID guest) throws LibvirtException {
+    return Bitmap.byNode(askQemu(guest, Bitmap.QUERY));
+  }
+
+  @Override
+  public void removeBitmaps(UUID guest, List<Bitmap> bitmaps) throws LibvirtException {
+    String _ = askQemu(guest, Bitmap.removalOf(bitmaps));
+  }
+
+  private String askQemu(UUID guest, String command) throws LibvirtException {
+    // Without --pretty the answer would be one line, which may be too long.
+    String answer = ask("", List.of("qemu-monitor-command", guest.toString(), "--pretty", command));
+    if (!answer.contains("\"return\":")) {
+      throw LibvirtException.refused("QEMU answers " + answer.replaceAll("[\\s\\p{Cc}]+", " "));
+    }
+    return answer;
   }
 
   @Override
@@ -442,19 +464,21 @@ public final class Virsh implements Libvirt {
   public Migration migrate(
       UUID guest,
       String destination,
-      boolean isPersistent,
+      Path runningXml,
       Optional<String> persistentXml,
       List<String> options)
       throws LibvirtException {
-    List<String> command = withFlag(isPersistent, "--persistent", "migrate", "--live", "--verbose");
+    List<String> command = new ArrayList<>(List.of("migrate", "--live", "--verbose"));
     command.addAll(List.of("--domain", guest.toString(), "--desturi", destination));
-    persistentXml.ifPresent(_ -> command.addAll(List.of("--persistent-xml", INPUT)));
+    command.addAll(List.of("--xml", runningXml.toString()));
+    persistentXml.ifPresent(
+        _ -> command.addAll(List.of("--persistent", "--persistent-xml", INPUT)));
     command.addAll(options);
     VirshProcess process = launch(command, persistentXml.orElse(""), new Output());
     return new Migration() {
       @Override
       public boolean isDone() throws LibvirtException {
-        boolean hasEnded = process.awaitEnd(TICK);
+        boolean hasEnded = process.awaitEnd(TICK.dividedBy(10));
         if (hasEnded) {
           process.requireSuccess();
         }

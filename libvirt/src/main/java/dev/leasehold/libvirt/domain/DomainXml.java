@@ -296,6 +296,36 @@ public final class DomainXml {
   }
 
   /**
+   * Returns the drive of a disk, such as {@code vda}.
+   *
+   * @param top see {@link DomainDisk#path}
+   * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it
+   */
+  public Optional<String> driveOf(String top, Path guests) {
+    DiskSources sources = new DiskSources(LibvirtFiles.poolsBeside(guests));
+    return root.all("devices", "disk")
+        .filter(it -> sources.name(it).equals(Optional.of(top)))
+        .map(DomainXml::drive)
+        .findFirst();
+  }
+
+  /**
+   * Returns the writable drives by the name that the top image of each has in QEMU. Only the
+   * definition in a status file has those names.
+   */
+  public Map<String, String> writableDrivesByNode() {
+    Map<String, String> drives = new LinkedHashMap<>();
+    root.all("devices", "disk")
+        .filter(disk -> !disk.has("readonly"))
+        .forEach(
+            disk ->
+                disk.all("source", "privateData", "nodenames", "nodename")
+                    .filter(it -> it.attribute("type").equals("format"))
+                    .forEach(it -> drives.put(it.attribute("name"), drive(disk))));
+    return drives;
+  }
+
+  /**
    * Gives each disk the backing files that it had in a run of the guest. libvirt then does not read
    * their names from the headers of the images.
    *
@@ -306,7 +336,7 @@ public final class DomainXml {
     Map<String, XmlElement> had = new LinkedHashMap<>();
     run.root
         .all("devices", "disk")
-        .forEach(disk -> sources.path(disk).ifPresent(path -> had.put(path, disk)));
+        .forEach(disk -> sources.name(disk).ifPresent(name -> had.put(name, disk)));
     return new DomainXml(
         root.changing(
             "devices",
@@ -315,7 +345,7 @@ public final class DomainXml {
                     "disk",
                     disk ->
                         sources
-                            .path(disk)
+                            .name(disk)
                             .map(had::get)
                             .map(then -> withChainOf(disk, then))
                             .orElse(disk))));

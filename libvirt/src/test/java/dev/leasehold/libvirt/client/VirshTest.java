@@ -131,7 +131,7 @@ class VirshTest implements Libvirt.Listener {
                     + "Migration: [ 7 %%]\\r"
                     + "Migration: [42.50 %%]error: it failed\\n"
                     + "' >&2; exit 1")
-            .migrate(GUEST, "test:///other", true, Optional.empty(), List.of());
+            .migrate(GUEST, "test:///other", Path.of("/dev/null"), Optional.empty(), List.of());
     assertThatThrownBy(() -> Waiting.until("its end", TIMEOUT, migration::isDone))
         .hasStackTraceContaining("it failed");
     assertThat(migration.percent()).isEqualTo(42);

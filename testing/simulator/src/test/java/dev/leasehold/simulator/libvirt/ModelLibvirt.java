@@ -2,6 +2,7 @@
 package dev.leasehold.simulator.libvirt;
 
 import dev.leasehold.libvirt.client.Availability;
+import dev.leasehold.libvirt.client.Bitmap;
 import dev.leasehold.libvirt.client.DomainState;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
@@ -9,9 +10,11 @@ import dev.leasehold.libvirt.client.LifecycleEvent;
 import dev.leasehold.libvirt.domain.DomainCapabilities;
 import dev.leasehold.libvirt.domain.HostNeeds.Emulation;
 import dev.leasehold.libvirt.leases.Guest;
+import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -349,8 +352,33 @@ final class ModelLibvirt implements Libvirt {
   }
 
   @Override
+  public List<String> checkpoints(UUID guest) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
+  public void redefineCheckpoint(UUID guest, String xml) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
+  public void forgetCheckpoint(UUID guest, String name) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
+  public Map<String, List<Bitmap>> bitmaps(UUID guest) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
+  public void removeBitmaps(UUID guest, List<Bitmap> bitmaps) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
   public Migration migrate(
-      UUID guest, String destination, boolean isDefined, Optional<String> xml, List<String> options)
+      UUID guest, String destination, Path running, Optional<String> xml, List<String> options)
       throws LibvirtException {
     throw unsupported();
   }
