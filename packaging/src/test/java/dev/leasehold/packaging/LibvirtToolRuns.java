@@ -65,6 +65,34 @@ class LibvirtToolRuns {
     guest.destroyAndCheckImage(kvm1);
   }
 
+  /** A plain migration, and a start after a crash, both leave the checkpoints on the other host. */
+  @Test
+  void virtnbdbackupIsRightOrRefusedAfterAGuestHasChangedItsHost() throws Exception {
+    PatternGuest guest = runningOnKvm1("moving");
+    String backup = "virtnbdbackup -d moving -l %s -o /mnt/share/backup-%s";
+    kvm1.ok(backup.formatted("full", "first"));
+    guest.write(kvm1);
+
+    kvm1.ok(guest.migrationTo("kvm2"));
+    kvm2.until("virsh checkpoint-info moving virtnbdbackup.0");
+    guest.write(kvm2);
+    kvm2.ok(backup.formatted("inc", "first"));
+    kvm2.ok("virtnbdrestore -i /mnt/share/backup-first -o /srv/first-restored");
+    guest.checkImage(kvm2, "/srv/first-restored/moving.qcow2");
+
+    guest.write(kvm2);
+    kvm2.ok("kill -KILL $(cat /run/libvirt/qemu/moving.pid)");
+    kvm1.until("virsh start moving");
+    assertThat(kvm1.type(backup.formatted("inc", "first")).code()).isNotZero();
+    kvm1.until("! virsh checkpoint-info moving virtnbdbackup.1");
+    kvm1.ok(backup.formatted("full", "second"));
+    guest.write(kvm1);
+    kvm1.ok(backup.formatted("inc", "second"));
+    kvm1.ok("virtnbdrestore -i /mnt/share/backup-second -o /srv/second-restored");
+    guest.checkImage(kvm1, "/srv/second-restored/moving.qcow2");
+    guest.destroyAndCheckImage(kvm1);
+  }
+
   @Test
   void virtnbdbackupStartsAGuestThatIsShutOff() throws Exception {
     PatternGuest guest = runningOnKvm1("offline");

@@ -270,9 +270,7 @@ public final class ProblemText {
           new Words(
               "the image %s of guest %s was removed, renamed or replaced, so the guest's data may be lost when it stops"
                   .formatted(file, guest),
-              "do not stop it; unless you can rename the original back, save the disk, without its"
-                  + " snapshots, "
-                  + problem.get(Field.REMEDY));
+              "do not stop it, but rename the original back, or back the guest up from inside");
       case NO_CARRIER ->
           new Words(
               "%s of host %s has no carrier, so guests there cannot reach that network"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux;
 
+import dev.leasehold.linux.ffi.AccountCalls;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
@@ -12,6 +13,7 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -37,14 +39,17 @@ public final class ImageProbe {
 
   /** Returns what a user finds at a path now. */
   public static ImageAccess access(String path, FileCredentials user) {
-    return user.get(
+    Supplier<ImageAccess> probe =
         () -> {
           // NFS caches names until it sees that their directory has changed.
           long _ = Statx.refresh(path.substring(0, path.lastIndexOf('/') + 1));
           long inode = Statx.refresh(path);
           return new ImageAccess(inode, FileSystemCalls.checkReadAndWrite(path) == -Errno.EACCES);
-        },
-        new ImageAccess(-Errno.EPERM, false));
+        };
+    // Only root can take the rights of a user, even if that user is the process's own.
+    return user.uid() != 0 && user.uid() == AccountCalls.effectiveUser()
+        ? probe.get()
+        : user.get(probe, new ImageAccess(-Errno.EPERM, false));
   }
 
   /**

@@ -53,10 +53,7 @@ final class CheckpointRepair {
   private final Consumer<String> log;
   private final Map<UUID, Comparison> last = new HashMap<>();
 
-  /**
-   * What a guest's checkpoints were last compared for. A refused incremental backup can bring
-   * checkpoints without bitmaps back, so each change of their directory counts.
-   */
+  /** What a guest's checkpoints were last compared for. A move brings them after the guest. */
   private record Inputs(int pid, List<DomainDisk> disks, Optional<Instant> checkpointsChanged) {}
 
   private record Comparison(Inputs inputs, Instant validUntil) {}

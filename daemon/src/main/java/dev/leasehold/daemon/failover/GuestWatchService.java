@@ -52,7 +52,7 @@ public final class GuestWatchService implements Service, LeaseListener {
   private static final Duration IDLE_INTERVAL = Duration.ofHours(1);
   private static final Duration IMAGE_CHECK_INTERVAL = Duration.ofSeconds(5);
 
-  /** Short, because a script may begin a full backup right after a refused incremental one. */
+  /** Short, because a backup may begin right after a guest has arrived. */
   private static final Duration CHECKPOINT_INTERVAL = Duration.ofMillis(500);
 
   /**

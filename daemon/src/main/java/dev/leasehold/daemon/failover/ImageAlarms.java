@@ -147,8 +147,8 @@ final class ImageAlarms {
   }
 
   /**
-   * Returns the command by which QEMU copies a whole disk from the files that it has open. libvirt
-   * refuses a target that has data (docs/spec/libvirt-api.md).
+   * Returns the remedy, with the command by which QEMU copies a whole disk from the files that it
+   * has open. libvirt refuses a target that has data (docs/spec/libvirt-api.md).
    */
   private String rescue(DomainStatus guest, DomainDisk disk, String removed) {
     String drive =
@@ -164,7 +164,8 @@ final class ImageAlarms {
             + ".saved";
     // A switch to the copy would part the guest from the other writers of a shareable disk.
     boolean switches = disk.access() != DomainDisk.Access.SHAREABLE;
-    return "on host %s: virsh blockcopy %s %s %s --transient-job --wait %s"
+    return ("do not stop it; unless you can rename the original back, save the disk, without its"
+            + " snapshots, on host %s: virsh blockcopy %s %s %s --transient-job --wait %s")
         .formatted(
             host,
             ShellWord.of(name),

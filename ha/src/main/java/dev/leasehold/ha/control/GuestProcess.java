@@ -100,14 +100,14 @@ public interface GuestProcess {
    * @param before the guest's last record
    * @param isSameProcess whether that record is about this process
    * @param linksAtStart the result of {@link GuestProcess#links}, if this daemon has seen the start
-   * @param hasNewLease whether libvirt is giving the guest a disk, which may be a new file at a
-   *     path that the record knows
+   * @param newDisk the disk that libvirt is giving the guest, which may be a new file at a path
+   *     that the record knows
    */
   record History(
       Optional<GuestRecord> before,
       boolean isSameProcess,
       Optional<List<PathLinks>> linksAtStart,
-      boolean hasNewLease,
+      Optional<String> newDisk,
       Definition definition,
       Optional<Definition.Local> defined) {}
 

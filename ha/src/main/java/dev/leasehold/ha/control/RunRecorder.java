@@ -187,7 +187,7 @@ final class RunRecorder {
     boolean hasFailed = true;
     Optional<GuestRecord> record;
     try {
-      record = keep(guest, false);
+      record = keep(guest, Optional.empty());
       isStale = false;
       hasFailed = false;
     } catch (ClusterKeyException e) {
@@ -205,9 +205,9 @@ final class RunRecorder {
   /**
    * Brings the record of a process up to date, and returns the guest's record after that.
    *
-   * @param hasNewLease see {@link GuestProcess.History#hasNewLease}
+   * @param newDisk see {@link GuestProcess.History#newDisk}
    */
-  Optional<GuestRecord> keep(Guest guest, boolean hasNewLease) throws IOException {
+  Optional<GuestRecord> keep(Guest guest, Optional<String> newDisk) throws IOException {
     return ledger.exclusively(
         () -> {
           Optional<GuestRecord> stored = ledger.read();
@@ -216,7 +216,7 @@ final class RunRecorder {
           if (process.isEmpty() || me.isEmpty() || isCopy(guest, process.get(), stored)) {
             return stored;
           }
-          return new Update(guest, process.get(), me.get(), stored, hasNewLease).make();
+          return new Update(guest, process.get(), me.get(), stored, newDisk).make();
         });
   }
 
@@ -274,7 +274,7 @@ final class RunRecorder {
     private final GuestProcess process;
     private final Member me;
     private final Optional<GuestRecord> stored;
-    private final boolean hasNewLease;
+    private final Optional<String> newDisk;
 
     /** If the record was removed or refused, this daemon still knows the history of the process. */
     private final Optional<GuestRecord> before;
@@ -289,12 +289,12 @@ final class RunRecorder {
         GuestProcess process,
         Member me,
         Optional<GuestRecord> stored,
-        boolean hasNewLease) {
+        Optional<String> newDisk) {
       this.guest = guest;
       this.process = process;
       this.me = me;
       this.stored = stored;
-      this.hasNewLease = hasNewLease;
+      this.newDisk = newDisk;
       this.before = stored.or(() -> written(guest.pid()));
       this.own = before.filter(it -> it.isOf(ports.settings().machine(), process.id()));
       this.leases = process.neededForRestart(ports.leasesOf(guest.pid()));
@@ -398,8 +398,7 @@ final class RunRecorder {
       Optional<List<PathLinks>> links =
           checkedStart.filter(it -> it.pid() == guest.pid()).map(CheckedStart::links);
       return process.describe(
-          new GuestProcess.History(
-              before, own.isPresent(), links, hasNewLease, definition, defined));
+          new GuestProcess.History(before, own.isPresent(), links, newDisk, definition, defined));
     }
 
     private GuestRecord recordOf(Traits traits, Packing packed, Home home) {

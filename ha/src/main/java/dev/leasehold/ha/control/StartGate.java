@@ -415,7 +415,7 @@ public final class StartGate {
 
   private void record(Guest guest, String disk) throws LeaseFailure {
     try {
-      if (runs.keep(guest, true)
+      if (runs.keep(guest, Optional.of(disk))
           .filter(it -> it.isOf(ports.settings().machine(), ports.processes().idOf(guest)))
           .isPresent()) {
         ledger.change(it -> it.withRestart(Optional.empty()));

@@ -135,9 +135,9 @@ public final class DiskIdentities {
                     here.get().description().replaceFirst("^a ", "another "),
                     domain.disks().stream().anyMatch(it -> it.below().contains(path))
                         ? "Do not start the guest until this file is the original or an exact copy,"
-                              + " because any other content destroys its disk"
+                            + " because any other content destroys its disk"
                         : "A start on this one discards all that the guest has written only to the"
-                              + " original"));
+                            + " original"));
       }
     }
     return Optional.empty();

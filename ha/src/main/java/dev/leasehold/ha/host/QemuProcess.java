@@ -152,15 +152,15 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
   public Traits describe(History history) throws IOException {
     files.requireOrdinarySize();
     Optional<GuestRecord> before = history.before();
-    // The known identity of a CD is kept: a CD has no lease, and libvirt must not wait for a CD
-    // whose storage hangs.
+    // Only a disk that is being attached can be a new file. QEMU still has the old file of any
+    // other path open, and libvirt must not wait for a CD whose storage hangs.
     List<DiskIdentity> known =
         before
             .filter(_ -> history.isSameProcess())
             .map(it -> it.guest().identities())
             .orElse(List.of())
             .stream()
-            .filter(it -> !history.hasNewLease() || files.domain().media().contains(it.path()))
+            .filter(it -> !history.newDisk().equals(Optional.of(it.path())))
             .toList();
     List<String> had = before.map(it -> it.guest().disks()).orElse(List.of());
     Definition definition =

@@ -175,8 +175,8 @@ class GuestMoverTest implements Clock, Pause {
 
   private String definition(String chain) {
     return ("<domain type='qemu'><name>g</name><uuid>%s</uuid><devices><disk type='file'><driver"
-                + " type='qcow2'/><source file='%s'/>%s<target"
-                + " dev='vda'/></disk></devices></domain>")
+            + " type='qcow2'/><source file='%s'/>%s<target"
+            + " dev='vda'/></disk></devices></domain>")
         .formatted(ON_KVM1.uuid(), image(), chain);
   }
 

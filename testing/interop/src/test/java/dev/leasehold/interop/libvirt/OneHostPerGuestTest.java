@@ -11,6 +11,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -23,6 +25,7 @@ class OneHostPerGuestTest {
   private static final String CONF =
       "restart_guests = 'all'\nrestart_reserve = 0\nio_timeout = 5\n";
   private static final String IMAGE = LibvirtLab.IMAGES + "/web.qcow2";
+  private static final String CLONE = LibvirtLab.IMAGES + "/clone.qcow2";
   private static final String VOLUME =
       "<disk type='volume'><driver type='qcow2' cache='none'/><source pool='default'"
           + " volume='web.qcow2'/><target dev='vda'/></disk>";
@@ -61,6 +64,8 @@ class OneHostPerGuestTest {
             itIsStoppedAndFetched();
             thePlaybookCreatesAGuestOnlyOnce();
             itGetsTheNetworkDiskOfAnotherGuest();
+            aCloneMovesOnlyWithItsOwnTemplate();
+            aBackupWorksAfterACrash();
           });
     }
   }
@@ -219,6 +224,54 @@ class OneHostPerGuestTest {
     lab.awaitLog("a", "was paused, because another guest writes to one of its disks");
     assertThat(lab.state("a", "web")).isEqualTo("paused");
     assertThat(lab.state("b", "owner")).isEqualTo("running");
+  }
+
+  private void aCloneMovesOnlyWithItsOwnTemplate() {
+    String template = lab.disk("template.raw");
+    lab.sh(
+        "b",
+        "qemu-img create -f qcow2 -F raw -b %s %s; chmod 666 %2$s; cp %1$s %1$s.original"
+            .formatted(template, CLONE));
+    lab.define("b", "clone", CLONE);
+    lab.start("b", "clone").succeeded();
+    cluster.awaitState("clone", "running");
+
+    lab.sh(
+        "b",
+        "qemu-img create -f qcow2 -u -F raw -b /etc/passwd %s.forged 8M; dd if=%1$s.forged of=%1$s bs=1k count=1 conv=notrunc"
+            .formatted(CLONE));
+    lab.leasehold("b", "migrate", "clone", "laba").succeeded();
+    assertThat(lab.sh("a", "ls -l /proc/$(cat /run/libvirt/qemu/clone.pid)/fd"))
+        .contains(template)
+        .doesNotContain("/etc/passwd");
+
+    lab.sh("a", "truncate -s 8M %s.new; mv %1$s.new %1$s".formatted(template));
+    assertThat(lab.leasehold("a", "migrate", "clone", "labb").failed().output())
+        .contains(template + " was removed or replaced");
+    Matcher remedy =
+        Pattern.compile("on host laba: (virsh .* --pivot)")
+            .matcher(cluster.awaitEvent("a", "image_removed", "clone"));
+    assertThat(remedy.find()).isTrue();
+    lab.sh("a", remedy.group(1));
+    lab.destroy("a", "clone");
+    lab.sh("a", "qemu-img compare %s.original %s.saved".formatted(template, CLONE));
+    assertThat(lab.sh("a", "virsh domblklist clone")).contains(CLONE + ".saved");
+  }
+
+  /** The crash breaks one bitmap, whose checkpoint is gone as after a failover, and loses one. */
+  private void aBackupWorksAfterACrash() {
+    lab.sh(
+        "a",
+        """
+        virsh start clone; virsh checkpoint-create-as clone saved
+        virsh destroy clone; virsh start clone
+        virsh checkpoint-delete clone saved --metadata; virsh checkpoint-create-as clone lost
+        """);
+    cluster.awaitState("clone", "running");
+    cluster.kill("KILL", "clone");
+
+    lab.awaitLog("a", "guest clone: the broken bitmap saved was removed");
+    lab.sh("a", "virsh checkpoint-create-as clone saved; virsh checkpoint-create-as clone lost");
   }
 
   private String definedOn(String host) {

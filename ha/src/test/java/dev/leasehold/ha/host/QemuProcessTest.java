@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.cluster.config.ConfFile;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.ha.control.GuestProcess.History;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.SampleRecords;
+import dev.leasehold.libvirt.domain.DomainStatus;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class QemuProcessTest {
+  private static final String STATUS =
+      """
+      <domstatus state='running' pid='42'><domain type='kvm'><name>g</name>
+      <uuid>00000000-0000-4000-8000-000000000001</uuid><devices>
+      <disk><source file='%s'/><target dev='vda'/></disk></devices></domain></domstatus>
+      """;
+
+  @TempDir Path dir;
+
+  private GuestRecord next(Optional<GuestRecord> before, Path newDisk) throws Exception {
+    DomainStatus status =
+        DomainStatus.parse(STATUS.formatted(dir.resolve("image")), dir).orElseThrow();
+    QemuProcess process =
+        new QemuProcess(
+            new GuestFiles("g", status),
+            ConfigFiles.of(ConfFile.empty("l"), ConfFile.empty("q")).config(),
+            _ -> {});
+    History history =
+        new History(
+            before,
+            before.isPresent(),
+            Optional.empty(),
+            Optional.of(newDisk.toString()),
+            Definition.UNKNOWN,
+            Optional.empty());
+    return GuestRecord.of(process.describe(history), SampleRecords.of("g").run(), List.of());
+  }
+
+  @Test
+  void aReplacedImageDoesNotGetIntoTheRecordWithTheLeaseOfAnotherFile() throws Exception {
+    Path image = Files.createFile(dir.resolve("image"));
+    GuestRecord first = next(Optional.empty(), image);
+    Files.move(Files.createFile(dir.resolve("new")), image, REPLACE_EXISTING);
+
+    assertThat(next(Optional.of(first), dir.resolve("backup")).guest().identities())
+        .isEqualTo(first.guest().identities());
+    assertThat(next(Optional.of(first), image).guest().identities())
+        .isNotEqualTo(first.guest().identities());
+  }
+}
