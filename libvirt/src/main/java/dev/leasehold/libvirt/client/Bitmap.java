@@ -62,10 +62,11 @@ public record Bitmap(String node, String name, boolean isInconsistent) {
 
   /** Returns the command that removes all of these bitmaps, or none. */
   static String removalOf(List<Bitmap> bitmaps) {
-    String action =
-        "{\"type\":\"block-dirty-bitmap-remove\",\"data\":{\"node\":\"%s\",\"name\":\"%s\"}}";
     return bitmaps.stream()
-        .map(it -> action.formatted(escaped(it.node), escaped(it.name)))
+        .map(
+            it ->
+                "{\"type\":\"block-dirty-bitmap-remove\",\"data\":{\"node\":\"%s\",\"name\":\"%s\"}}"
+                    .formatted(escaped(it.node), escaped(it.name)))
         .collect(joining(",", "{\"execute\":\"transaction\",\"arguments\":{\"actions\":[", "]}}"));
   }
 
