@@ -174,7 +174,7 @@ switch() { # on|off: the one switch that all cables lead to
 }
 
 on() { # MACHINE COMMAND...: runs the command there, as root
-  timeout --foreground 900 ssh -F none -i key -o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no -o LogLevel=ERROR \
+  timeout --foreground "${time_limit:-900}" ssh -F none -i key -o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no -o LogLevel=ERROR \
     -o BatchMode=yes -o ControlMaster=auto -o "ControlPath=$1.ssh" -o ControlPersist=yes -o ConnectTimeout=30 -o ServerAliveInterval=15 \
     -o KexAlgorithms=curve25519-sha256 "root@10.0.${number[$1]}.2" "${@:2}"
 }

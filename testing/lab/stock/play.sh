@@ -147,6 +147,7 @@ provide_machines() {
   "$here/debian.sh" tree trixie-stock >/dev/null
   [ "$MACHINES" != uml ] || "$here/uml/fetch-kernel" >/dev/null
   ! grep -q compare-and-write "$run/chains" || "$here/packages.sh" sid >/dev/null
+  ! grep -q linux-guest "$run/chains" || "$here/ledger.sh" kernel >/dev/null
   provide_snapshot installed
 }
 

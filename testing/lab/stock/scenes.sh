@@ -10,6 +10,7 @@ gate=(
   setup+storage-cable@squash
   other-storage@nfs3
   nas-cable+nas-reboot+late-write+switch-off
+  linux-guest
   slow-drain+slow-failover
   restarts
   upgrade
@@ -19,7 +20,7 @@ gate=(
 )
 comparable=(storage-cable short-cable switch-off switch-reboot late-write nas-cable nas-reboot) # These can be played with plain libvirt, too.
 # These leave other settings or guests behind.
-last_of_chain=(nas-last local-guest rollback uefi fast-failover switch-reboot isolated-host)
+last_of_chain=(nas-last local-guest rollback uefi fast-failover switch-reboot isolated-host linux-guest)
 # These cannot be chained, and begin with a site of this stage.
 declare -A own_site=([upgrade]=plain [other-storage]=plain [hardware-watchdog]=protected [lvmlockd]=installed [compare-and-write]=installed)
 # The alarms that each fault must send, as HOST:KIND[|OTHER-KIND]. All other scenes are healthy, and must send no warning (alarms.sh).
@@ -36,6 +37,7 @@ declare -A alarms=(
   [isolated-host]=kvm2:host_silent
   [nas-cable]='kvm1:storage_outage kvm2:storage_outage'
   [nas-reboot]='kvm1:storage_outage kvm2:storage_outage'
+  [linux-guest]='kvm1:storage_outage kvm2:storage_outage kvm1:host_silent'
   [nas-last]='kvm1:join_failed kvm2:join_failed'
   [local-guest]=kvm1:host_silent
   [rollback]='kvm1:host_id_conflict|lease_lost kvm2:host_id_conflict|lease_lost'
@@ -376,6 +378,44 @@ scene_nas_reboot() { # The NAS is off for two minutes.
   await_recovery
   await_protection
   undisturbed kvm1 kvm2 "${guests[@]}"
+}
+
+# Gives kvm1 the Linux guest "wages" (ledger.sh). Its image is not named *.qcow2, because it has no counters for the NAS to watch.
+create_wages() {
+  local files=/mnt/share/images/wages log=/var/log/libvirt/qemu/wages.serial file host
+  "$here/ledger.sh" make wages
+  for file in wages.{kernel,initrd,img}; do on nas "install -m 644 /dev/stdin /srv/share/images/$file" <$file; done
+  # A power cut loses the end of a host's own log, which acknowledges the records that are most at risk. So the lab follows that log.
+  for host in kvm1 kvm2; do time_limit=0 on $host "touch $log && tail -c +1 -F $log" >$host.wages || true & done
+  on kvm1 virt-install --name wages --memory 128 --import --osinfo debian12 --noautoconsole "$lean_guest" --network none \
+    --disk $files.img,format=qcow2 --serial pty,log.file=$log,log.append=on \
+    --boot "'kernel=$files.kernel,initrd=$files.initrd,kernel_args=$("$here/ledger.sh" options)'"
+}
+
+records() { "$here/ledger.sh" count "$1.wages"; } # HOST: prints how many records wages has acknowledged there
+has_records() { [ "$(records "$1")" -ge "$2" ]; } # HOST NUMBER
+
+await_records() { within 600 "50 records of wages on $1 $2" has_records "$1" $(($(records "$1") + 50)); } # HOST WHEN
+
+scene_linux_guest() { # Linux on ext4 migrates, outlives a power cut of the NAS, and fails over. It must keep each record that it has acknowledged.
+  create_wages
+  await_records kvm1 'after its start'
+  await_output kvm1 'leasehold check' '4 of 4 HA guests would fail over'
+  on kvm1 leasehold migrate wages kvm2
+  note "wages acknowledged $(records kvm1) records before its migration"
+  await_records kvm2 'after its migration'
+  no_warning_so_far
+  scene_nas_reboot
+  await_records kvm2 'after the outage'
+  scene_power_cut
+  note "$(records kvm2) until the power cut"
+  await_records kvm1 'after its failover'
+  ! runs kvm2 wages || fail 'wages runs on both hosts'
+  on kvm1 virsh destroy wages
+  on nas cat /srv/share/images/wages.img >wages.img
+  "$here/ledger.sh" audit wages.img kvm{1,2}.wages >wages.audit || fail "wages has failed its audit: see $PWD/wages.audit"
+  grep -q ' in 2 boots$' wages.audit || fail "wages has not booted exactly twice: $(cat wages.audit)"
+  note "$(cat wages.audit), none is lost, and the disk is sound"
 }
 
 # Gives a host the guest "router", whose only disk is local.

@@ -62,7 +62,8 @@ public final class Needs {
           entry("virt-sanlock-cleanup", "libvirt-sanlock"),
           entry("virtlockd", "libvirt-daemon-system"),
           entry("wdmd", "sanlock"),
-          entry("xorrisofs", "xorriso"));
+          entry("xorrisofs", "xorriso"),
+          entry("xz", "xz-utils"));
 
   private Needs() {}
 

@@ -29,11 +29,21 @@ import org.junit.jupiter.api.Test;
  * <p>In each place the guest writes a new pattern to its disk and a new secret to its TPM, and must
  * still have all earlier ones. The host to which it fails over has run it before, so a stale state
  * would be noticed as well as an empty one. The test reads only JSON and the names of events.
+ *
+ * <p>A second guest, the {@link Ledger}, runs Linux on ext4 and shares the drain, the outage and
+ * the power cut. In the end its disk must be sound, and have each record that it has acknowledged.
  */
 @NeedsRoot
 @Order(1) // This class takes long, so it begins first.
 class HighAvailabilityTest {
   private static final String GUEST = "vault";
+
+  /** Reports sort guests by name, so this one comes second. */
+  private static final String LINUX = "wages";
+
+  /** The Linux guest must acknowledge so many records after its start and after each event. */
+  private static final int RECORDS_PER_PHASE = 20;
+
   private static final int IO_TIMEOUT = 5;
   private static final int FIRE_TIMEOUT = 20;
 
@@ -45,6 +55,7 @@ class HighAvailabilityTest {
   private static final String FIRMWARE = "/usr/share/OVMF/OVMF_CODE_4M.fd";
   private static final String VARIABLES = "/var/lib/libvirt/qemu/nvram/vault_VARS.fd";
   private static final String CONSOLE = "/var/log/libvirt/vault.console";
+  private static final String LINUX_CONSOLE = "/var/log/libvirt/wages.console";
 
   private static final String CONF =
       """
@@ -72,6 +83,20 @@ class HighAvailabilityTest {
       </domain>
       """;
 
+  private static final String LINUX_DEFINITION =
+      """
+      <domain type='qemu'><name>%1$s</name><memory unit='MiB'>128</memory>
+        <os><type arch='x86_64' machine='pc'>hvm</type>
+          <kernel>%2$s.kernel</kernel><initrd>%2$s.initrd</initrd><cmdline>%3$s</cmdline></os>
+        <features><acpi/></features>
+        <devices>
+          <disk type='file'><driver type='qcow2' cache='none'/><source file='%2$s.img'/><target dev='vda'/></disk>
+          <serial type='file'><source path='%4$s' append='on'/></serial>
+          <controller type='usb' model='none'/><memballoon model='none'/>
+        </devices>
+      </domain>
+      """;
+
   private LibvirtLab lab;
   private String disk;
 
@@ -79,10 +104,11 @@ class HighAvailabilityTest {
   private final List<String> secrets = new ArrayList<>();
 
   @Test
-  void aGuestKeepsItsDiskAndTpmThroughACrashADrainAnOutageAndAPowerCut() throws Exception {
+  void guestsKeepTheirDataThroughACrashADrainAnOutageAndAPowerCut() throws Exception {
     LibvirtLab.require("swtpm", "swtpm_setup");
     Needs.file(FIRMWARE, "ovmf");
     Programs.needFuse();
+    Ledger.require();
     Map<String, String> settings =
         Map.of(
             "CONF_LINES", CONF, "WDMD_FIRE", "" + FIRE_TIMEOUT, "LEASES_FS", LibvirtLab.faultFs());
@@ -91,6 +117,7 @@ class HighAvailabilityTest {
       lab.explained(
           () -> {
             setUpTheCluster();
+            startLinux();
             startTheGuest();
             itCrashesAndIsRestarted();
             itsSnapshotOutlivesAKilledMigration();
@@ -98,6 +125,7 @@ class HighAvailabilityTest {
             itOutlivesAnOutageOfTheStorage();
             itFailsOverAfterAPowerCut();
             theSurvivorTellsWhatBothHostsHaveRecorded();
+            linuxHasEachRecordThatItAcknowledged();
           });
     }
   }
@@ -109,6 +137,14 @@ class HighAvailabilityTest {
     lab.awaitEvent("a", "lockspace_joined");
     lab.awaitEvent("b", "lockspace_joined");
     lab.leasehold("a", "stores", "convert", "--to", "leasehold").succeeded();
+  }
+
+  private void startLinux() {
+    Ledger.make(lab.image(LINUX));
+    String files = LibvirtLab.IMAGES + "/" + LINUX;
+    String xml = LINUX_DEFINITION.formatted(LINUX, files, Ledger.kernelOptions(), LINUX_CONSOLE);
+    lab.sh("a", "virsh define /dev/stdin <<END\n" + xml + "END");
+    lab.start("a", LINUX).succeeded();
   }
 
   private void startTheGuest() throws IOException {
@@ -160,6 +196,7 @@ class HighAvailabilityTest {
     String xml = DEFINITION.formatted(GUEST, FIRMWARE, VARIABLES, disk, CONSOLE);
     lab.sh("b", "virsh define /dev/stdin <<END\n" + xml + "END");
     lab.sh("b", "install -m 666 /usr/share/OVMF/OVMF_VARS_4M.fd " + VARIABLES);
+    awaitRecords("a", 0, "after its start");
     lab.leasehold("a", "drain").succeeded();
     assertThat(currentSnapshot("b")).isEqualTo("one");
 
@@ -191,17 +228,20 @@ class HighAvailabilityTest {
       awaitStatus(host, "a promise", status -> status.at("/report/outages/0/obstacle").isNull());
     }
     List<String> qemu = qemuOn("b");
+    awaitRecords("b", 0, "after its migration");
 
     lab.fault("hang", LibvirtLab.LEASES, "a", "b");
     lab.fault("hang", LibvirtLab.IMAGES, "a", "b");
     // This write stays in flight for the whole outage, as a guest's own write would.
     qemuIo("b", "aio_write -q -P 255 7M 64k");
     lab.awaitEvent("b", "storage_outage");
+    int records = records("b");
     awaitStatus(
         "b",
         "an outage that outlasts the leases",
         status ->
             status.at("/daemon/lockspaces/0/renewed_seconds_ago").asInt() > BEYOND_RESET_SECONDS);
+    assertThat(records("b")).as("the records while the storage hangs").isEqualTo(records);
     lab.fault("ok", LibvirtLab.IMAGES, "a", "b");
     lab.fault("ok", LibvirtLab.LEASES, "a", "b");
 
@@ -223,6 +263,7 @@ class HighAvailabilityTest {
     qemuIo("b", "aio_flush");
     hasPattern(7, 255);
     hasAllThatItWrote("b");
+    awaitRecords("b", records, "after the outage");
   }
 
   private void itFailsOverAfterAPowerCut() throws IOException {
@@ -232,10 +273,12 @@ class HighAvailabilityTest {
         "that the guest would fail over",
         status -> status.at("/verdict/words").asText().contains("can lose any one host"));
     qemuIo("b", "write -q -P 254 6M 64k");
+    int records = records("a");
     lab.run("cut", "b").succeeded();
 
     lab.awaitEvent("a", "lease_taken_over");
-    lab.await("a", "the failover", () -> lab.timesOfEvent("a", "guest_restarted") == 2);
+    // The first of these restarts has followed the crash.
+    lab.await("a", "both failovers", () -> lab.timesOfEvent("a", "guest_restarted") == 3);
     awaitBoot("a");
     JsonNode restart = events("a").stream().filter(this::isOfTheGuest).toList().getLast();
     assertThat(restart.path("event").asText()).isEqualTo("guest_restarted");
@@ -248,6 +291,7 @@ class HighAvailabilityTest {
     assertThat(currentSnapshot("a")).isEqualTo("one");
     write("a", "after the failover");
     hasAllThatItWrote("a");
+    awaitRecords("a", records, "after its failover");
   }
 
   private void theSurvivorTellsWhatBothHostsHaveRecorded() {
@@ -263,7 +307,43 @@ class HighAvailabilityTest {
             "events of host labb after ");
   }
 
-  // ---- what the guest writes ----
+  private void linuxHasEachRecordThatItAcknowledged() {
+    lab.destroy("a", LINUX);
+    Programs.Result audit =
+        Ledger.audit(
+            lab.image(LINUX + ".img"), lab.file("a", LINUX_CONSOLE), lab.file("b", LINUX_CONSOLE));
+    System.out.println("TMP " + audit.output());
+    assertThat(audit.status()).as(audit.output()).isZero();
+    assertThat(audit.output()).as("only the failover boots Linux again").contains(" in 2 boots");
+  }
+
+  // ---- what the guests write ----
+
+  private int records(String host) {
+    return Ledger.records(lab.file(host, LINUX_CONSOLE));
+  }
+
+  /** Waits until Linux has acknowledged the records of one phase on a host, beyond earlier ones. */
+  private void awaitRecords(String host, int earlier, String when) {
+    long t = System.nanoTime(); // TMP
+    lab.await(
+        host,
+        "%d records of Linux %s".formatted(RECORDS_PER_PHASE, when),
+        () -> {
+          assertThat(Files.readString(lab.file(host, LINUX_CONSOLE), ISO_8859_1))
+              .doesNotContain("ERROR ");
+          return records(host) >= earlier + RECORDS_PER_PHASE;
+        });
+    System.out.println(
+        "TMP "
+            + when
+            + " "
+            + earlier
+            + " "
+            + records(host)
+            + " waited ms "
+            + (System.nanoTime() - t) / 1000000);
+  }
 
   private void write(String host, String secret) throws IOException {
     secrets.add(secret);
