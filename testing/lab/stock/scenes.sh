@@ -402,20 +402,18 @@ scene_linux_guest() { # Linux on ext4 migrates, outlives a power cut of the NAS,
   await_records kvm1 'after its start'
   await_output kvm1 'leasehold check' '4 of 4 HA guests would fail over'
   on kvm1 leasehold migrate wages kvm2
-  note "wages acknowledged $(records kvm1) records before its migration"
   await_records kvm2 'after its migration'
   no_warning_so_far
   scene_nas_reboot
   await_records kvm2 'after the outage'
   scene_power_cut
-  note "$(records kvm2) until the power cut"
   await_records kvm1 'after its failover'
   ! runs kvm2 wages || fail 'wages runs on both hosts'
   on kvm1 virsh destroy wages
   on nas cat /srv/share/images/wages.img >wages.img
   "$here/ledger.sh" audit wages.img kvm{1,2}.wages >wages.audit || fail "wages has failed its audit: see $PWD/wages.audit"
   grep -q ' in 2 boots$' wages.audit || fail "wages has not booted exactly twice: $(cat wages.audit)"
-  note "$(cat wages.audit), none is lost, and the disk is sound"
+  note "wages: $(cat wages.audit), none is lost, and the disk is sound"
 }
 
 # Gives a host the guest "router", whose only disk is local.
