@@ -142,6 +142,9 @@ class HighAvailabilityTest {
   private void startLinux() {
     Ledger.make(lab.image(LINUX));
     String files = LibvirtLab.IMAGES + "/" + LINUX;
+    // After a migration libvirt gives the files back to root, because it takes them for local.
+    // So they get the mode that all disks of the lab have.
+    lab.sh("a", "chmod 666 " + files + ".*");
     String xml = LINUX_DEFINITION.formatted(LINUX, files, Ledger.kernelOptions(), LINUX_CONSOLE);
     lab.sh("a", "virsh define /dev/stdin <<END\n" + xml + "END");
     lab.start("a", LINUX).succeeded();
