@@ -315,7 +315,6 @@ class HighAvailabilityTest {
     Programs.Result audit =
         Ledger.audit(
             lab.image(LINUX + ".img"), lab.file("a", LINUX_CONSOLE), lab.file("b", LINUX_CONSOLE));
-    System.out.println("TMP " + audit.output());
     assertThat(audit.status()).as(audit.output()).isZero();
     assertThat(audit.output()).as("only the failover boots Linux again").contains(" in 2 boots");
   }
@@ -328,7 +327,6 @@ class HighAvailabilityTest {
 
   /** Waits until Linux has acknowledged the records of one phase on a host, beyond earlier ones. */
   private void awaitRecords(String host, int earlier, String when) {
-    long t = System.nanoTime(); // TMP
     lab.await(
         host,
         "%d records of Linux %s".formatted(RECORDS_PER_PHASE, when),
@@ -337,15 +335,6 @@ class HighAvailabilityTest {
               .doesNotContain("ERROR ");
           return records(host) >= earlier + RECORDS_PER_PHASE;
         });
-    System.out.println(
-        "TMP "
-            + when
-            + " "
-            + earlier
-            + " "
-            + records(host)
-            + " waited ms "
-            + (System.nanoTime() - t) / 1000000);
   }
 
   private void write(String host, String secret) throws IOException {
