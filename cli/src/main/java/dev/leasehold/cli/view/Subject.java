@@ -23,6 +23,7 @@ import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.host.DefinitionFiles;
+import dev.leasehold.ha.host.DiskIdentities;
 import dev.leasehold.ha.host.DiskSuccession;
 import dev.leasehold.ha.host.GuestFiles;
 import dev.leasehold.ha.record.GuestRecord;
@@ -323,10 +324,19 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
                     .flatMap(it -> new DiskSuccession(last).refusal(operand, it))
                     .or(
                         () ->
-                            DefinitionFiles.read(last.uuid(), operand)
-                                .flatMap(last::olderHardware)))
+                            DefinitionFiles.read(last.uuid(), operand).flatMap(last::olderHardware))
+                    .or(() -> replacedBackingFile(last)))
         .map(description -> WhyAnswer.critical(Printable.line(description), ""))
         .or(() -> NewerImage.of(operand, leases, now));
+  }
+
+  /** A persistent definition seldom lists backing files, so those of the record are compared. */
+  private Optional<String> replacedBackingFile(GuestRecord last) {
+    return TimedFileAccess.call(
+        () ->
+            new DiskIdentities(Path.of(directory.path()))
+                .replacedBackingFile(last, last.guest().disks(), last.guest().below()),
+        Optional.empty());
   }
 
   /** A verdict if the guest depends on another host, for example by a local disk. */

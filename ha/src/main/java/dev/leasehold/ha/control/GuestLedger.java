@@ -117,7 +117,7 @@ final class GuestLedger {
     if (kept.isPresent()) {
       remember(kept.map(RecordWithArchive::record));
     } else if (read().isPresent()) {
-      throw new DamagedRecordException("its saved definition is damaged; start it by hand");
+      throw new DamagedRecordException(GuestArchive.DAMAGED);
     }
     return kept;
   }

@@ -159,7 +159,10 @@ public interface GuestProcess {
   /** Says why a start that no person has asked for must not open the guest's backing files. */
   Optional<String> unknownBackingFile(GuestArchive recorded) throws IOException;
 
-  /** Says why the process must not start, if it names older images than the recorded run had. */
+  /**
+   * Says why the process must not start, if it names older images than the recorded run had, or if
+   * a backing file of that run was replaced.
+   */
   Optional<String> olderDisks(GuestRecord record);
 
   /**

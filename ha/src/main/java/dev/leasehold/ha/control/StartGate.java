@@ -358,7 +358,8 @@ public final class StartGate {
 
   private LeaseFailure refuseRestart(String cause) {
     ledger.change(it -> it.withRestart(Optional.empty()));
-    return LeaseFailure.unavailable(cause + "; start it by hand if it should run");
+    return LeaseFailure.unavailable(
+        cause + "; if it should run, \"leasehold why\" says how to start it");
   }
 
   // ---- before its CPUs run, and at each new disk ----

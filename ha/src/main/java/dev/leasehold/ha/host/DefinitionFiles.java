@@ -222,7 +222,7 @@ public final class DefinitionFiles implements LocalDefinitions {
     return archive
         .xml(GuestArchive.RUNNING)
         .flatMap(GuestFiles::parse)
-        .orElseThrow(() -> new IOException("its saved definition is damaged; start it by hand"));
+        .orElseThrow(() -> new IOException(GuestArchive.DAMAGED));
   }
 
   @Override

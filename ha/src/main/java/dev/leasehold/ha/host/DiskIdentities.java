@@ -12,6 +12,7 @@ import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.Mounts.Mount;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.Target;
+import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
@@ -141,6 +142,38 @@ public final class DiskIdentities {
       }
     }
     return Optional.empty();
+  }
+
+  /**
+   * Says why a person's start is refused, if a disk is the file that the guest had, but one of its
+   * backing files is not. If the disk is another file too, somebody has restored or moved both.
+   */
+  public Optional<String> replacedBackingFile(GuestRecord record, Domain domain) {
+    return domain.disks().stream()
+        .flatMap(it -> replacedBackingFile(record, List.of(it.path()), it.backing()).stream())
+        .findFirst();
+  }
+
+  /** Like the other method, for some disks and the backing files of all of them. */
+  public Optional<String> replacedBackingFile(
+      GuestRecord record, List<String> disks, List<String> backing) {
+    return backing.stream()
+        .filter(image -> !isAsRecorded(record, image).orElse(true))
+        .filter(_ -> disks.stream().allMatch(disk -> isAsRecorded(record, disk).orElse(false)))
+        .findFirst()
+        .map(
+            image ->
+                ("the backing file %s of guest %s was replaced since the guest last ran, and any"
+                        + " other content destroys its disk; put the original back. Only if this"
+                        + " file is an exact copy, or the disk was rebased on it, run: leasehold"
+                        + " guests %s --forget")
+                    .formatted(image, record.guest().name(), ShellWord.of(record.guest().name())));
+  }
+
+  /** Whether a path leads to what the record names; empty if either of them is not known. */
+  private Optional<Boolean> isAsRecorded(GuestRecord record, String path) {
+    return among(record.guest().identities(), path)
+        .flatMap(had -> find(path).map(here -> had.isSame(here, /* isSameHost= */ true)));
   }
 
   /** The recorded identities of the paths with the data of a guest, which excludes its CDs. */

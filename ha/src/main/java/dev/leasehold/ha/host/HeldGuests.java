@@ -33,7 +33,8 @@ final class HeldGuests {
       throw new IOException(
           "its storage was restored, and "
               + held.get().text("cause")
-              + "; check its disks, and start it by hand");
+              + "; compare its disks with the restored files, as recovery.md explains, and then run"
+              + " \"virsh start\" on this host");
     }
   }
 

@@ -276,7 +276,9 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
 
   @Override
   public Optional<String> olderDisks(GuestRecord record) {
-    return new DiskSuccession(record).refusal(files.name(), files.domain());
+    return new DiskSuccession(record)
+        .refusal(files.name(), files.domain())
+        .or(() -> new DiskIdentities(leaseDirectory()).replacedBackingFile(record, files.domain()));
   }
 
   @Override

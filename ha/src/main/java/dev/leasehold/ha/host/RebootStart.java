@@ -37,8 +37,8 @@ enum RebootStart {
     }
     if (!record.isConsistent() || !record.guest().unfit().isEmpty()) {
       throw new IOException(
-          "it is transient, and its record may not name the images that have its data; start it by"
-              + " hand");
+          "it is transient, and its record may not name the images that have its data; follow"
+              + " guest_down in troubleshooting.md");
     }
     return CREATE;
   }

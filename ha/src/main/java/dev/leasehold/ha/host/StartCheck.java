@@ -2,6 +2,7 @@
 package dev.leasehold.ha.host;
 
 import dev.leasehold.ha.record.FailoverObstacle;
+import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.libvirt.GuestDisks;
@@ -9,6 +10,7 @@ import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.HostNeeds;
 import dev.leasehold.libvirt.domain.HostNeeds.Kind;
 import dev.leasehold.libvirt.domain.HostNeeds.Need;
+import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -49,9 +51,7 @@ public final class StartCheck {
   public StartCheck(GuestRecord record, StartPlan plan) throws IOException {
     this.record = record;
     this.needs =
-        HostNeeds.parse(plan.xml())
-            .orElseThrow(
-                () -> new IOException("its saved definition is damaged; start it by hand"));
+        HostNeeds.parse(plan.xml()).orElseThrow(() -> new IOException(GuestArchive.DAMAGED));
     this.refusal = plan.refusal().map(FailoverObstacle::of);
     this.loader = plan.domain().loader().intern();
     for (Need need : needs.needs()) {
@@ -113,7 +113,10 @@ public final class StartCheck {
     }
     if (namesake.isEmpty() && host.defines(name) && hasOtherDisksHere()) {
       return Optional.of(
-          new FailoverObstacle("its definition here has other disks by now", "start it by hand"));
+          new FailoverObstacle(
+              "its definition here has other disks by now",
+              "to replace that definition with the recorded one, run there: leasehold guests %s --xml | virsh define /dev/stdin"
+                  .formatted(ShellWord.of(name))));
     }
     if (namesake.isEmpty()
         ? host.conflictsWith(record.uuid(), name)

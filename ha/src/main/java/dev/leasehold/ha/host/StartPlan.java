@@ -145,6 +145,6 @@ public record StartPlan(
   }
 
   private static IOException damaged() {
-    return new IOException("its saved definition is damaged; start it by hand");
+    return new IOException(GuestArchive.DAMAGED);
   }
 }

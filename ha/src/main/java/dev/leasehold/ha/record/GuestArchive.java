@@ -28,6 +28,10 @@ import java.util.zip.ZipOutputStream;
  * Immutable.
  */
 public final class GuestArchive {
+  /** The message for an archive that cannot be used. Only the guest's last host has its content. */
+  public static final String DAMAGED =
+      "its saved definition is damaged; start it with virsh on the host where it ran last";
+
   /** The name of the zip entry with the domain XML that the guest ran with, as it was vetted. */
   public static final String RUNNING = "running.xml";
 

@@ -29,6 +29,7 @@ class RemediesTest {
             aRunningGuestIsDefinedElsewhereThroughALink();
             aDefinitionIsOlderThanASnapshot();
             aGuestWithoutHaIsStartedWhereItIsNotDefined();
+            aBackingFileIsReplacedUnderAStoppedGuest();
           });
     }
   }
@@ -56,13 +57,7 @@ class RemediesTest {
   private void aDefinitionIsOlderThanASnapshot() {
     String overlay = lab.disk("snap.raw") + ".overlay";
     define("b", lab.sh("a", "virsh dumpxml --inactive snap"));
-    lab.sh(
-        "a",
-        "virsh snapshot-create-as snap --disk-only --no-metadata --diskspec hda,file=" + overlay);
-    cluster.await(
-        "b",
-        "the record of the snapshot",
-        () -> lab.leasehold("b", "guests", "snap", "--xml").output().contains(overlay));
+    snapshot("snap", overlay);
     assertThat(lab.start("b", "snap").failed().output())
         .as("nothing is to be given up while the guest runs")
         .contains("OLDER than its data")
@@ -93,6 +88,32 @@ class RemediesTest {
     String advice = HaCluster.guest(cluster.report("b"), "lost").path("cause").asText();
     type("b", command(advice, "leasehold migrate lost && virsh start lost")).succeeded();
     assertThat(cluster.processes("lost")).containsExactly("b");
+  }
+
+  private void aBackingFileIsReplacedUnderAStoppedGuest() {
+    String base = lab.disk("linked.raw");
+    snapshot("linked", base + ".overlay");
+    lab.destroy("a", "linked");
+    cluster.awaitState("linked", "stopped");
+    lab.sh("a", "mv %1$s %1$s.original; truncate -r %1$s.original %1$s".formatted(base));
+
+    String refusal = "the backing file %s of guest linked was replaced".formatted(base);
+    assertThat(lab.start("a", "linked").failed().output()).contains(refusal);
+    assertThat(lab.query("a", "why", "linked").failed().output()).contains(refusal);
+    lab.sh("a", "mv %1$s.original %1$s".formatted(base));
+    lab.startSoon("a", "linked");
+  }
+
+  /** Gives a guest on host a an overlay, and waits until host b reads that in its record. */
+  private void snapshot(String guest, String overlay) {
+    lab.sh(
+        "a",
+        "virsh snapshot-create-as %s --disk-only --no-metadata --diskspec hda,file=%s"
+            .formatted(guest, overlay));
+    cluster.await(
+        "b",
+        "the record of the snapshot",
+        () -> lab.leasehold("b", "guests", guest, "--xml").output().contains(overlay));
   }
 
   private void define(String host, String xml) {
