@@ -39,12 +39,11 @@ class WhyCommandTest {
   }
 
   @Test
-  void virshStartIsAdvisedOnlyForAGuestThatIsDefinedHere() {
+  void aGuestThatIsNotDefinedHereIsToBeFetchedBeforeItsStart() {
     assertThat(WhyCommand.start("web1", true, true)).isEqualTo("start it: virsh start web1");
     assertThat(WhyCommand.start("web1", false, false))
         .isEqualTo("start it on a host where it is defined");
     assertThat(WhyCommand.start("web1", false, true))
-        .doesNotContain("virsh start")
-        .endsWith("leasehold guests web1 --xml | virsh define /dev/stdin");
+        .isEqualTo("start it: leasehold migrate web1 && virsh start web1");
   }
 }

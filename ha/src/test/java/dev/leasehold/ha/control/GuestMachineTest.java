@@ -159,7 +159,7 @@ class GuestMachineTest {
     record = SampleRecords.of("web", 1, "", 0, "/web", "/overlay");
     liveness.put(KVM1, FENCED);
     assertStaysDown(GuestReason.DISKS_CHANGING);
-    assertThat(decide().message(Instant::toString)).contains("its images were /web, /overlay.");
+    assertThat(decide().message(Instant::toString)).contains("its images were /web, /overlay;");
   }
 
   @Test
@@ -189,7 +189,7 @@ class GuestMachineTest {
     record = SampleRecords.of("web", 1, "the local disk /d", 0);
     record = record.with(record.guest().packed(false, Optional.empty(), Optional.empty(), 0));
     liveness.put(KVM1, DEAD);
-    assertThat(decide().message(Instant::toString)).endsWith("only on host kvm1");
+    assertThat(decide().message(Instant::toString)).endsWith("only on host kvm1: virsh start web");
   }
 
   /** A wait for the leases is no failed attempt, of which there are only ten after an outage. */
