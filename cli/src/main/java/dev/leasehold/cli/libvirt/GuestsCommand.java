@@ -26,6 +26,7 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.control.FirmwareChoice;
+import dev.leasehold.ha.host.DiskSuccession;
 import dev.leasehold.ha.host.GuestFiles;
 import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.ha.record.Definition;
@@ -318,10 +319,18 @@ public final class GuestsCommand extends Subcommand {
     } else if (forget) {
       terminal.print(forget(one(name, guests), store, config, terminal));
     } else if (xml) {
+      GuestRecord guest = one(name, guests);
+      if (guest.isForgotten()) {
+        terminal.printError(
+            ("this definition of guest %s may name older images than it has used last, because its"
+                    + " storage was restored or it was forgotten. A start on those discards the"
+                    + " newer data.\nIf a host still defines the guest, start it there instead.")
+                .formatted(Printable.line(guest.guest().name())));
+      }
       terminal.print(
           newestXml(
               store
-                  .kept(one(name, guests).uuid())
+                  .kept(guest.uuid())
                   .orElseThrow(() -> new IOException("its definition is damaged"))));
     } else if (name.isPresent() && !guests.getFirst().isListed()) {
       throw new Failure(ExitCode.NO_INPUT, notListedReason(guests.getFirst()));
@@ -361,7 +370,10 @@ public final class GuestsCommand extends Subcommand {
     boolean isEditPending =
         definition.edited().isAfter(Instant.EPOCH)
             && Hardware.of(defined).equals(definition.hardware())
-            && !Hardware.of(running).equals(definition.hardware());
+            && !Hardware.of(running).equals(definition.hardware())
+            && GuestFiles.parse(defined.getBytes(StandardCharsets.UTF_8))
+                .flatMap(new DiskSuccession(kept.record())::refusalOfArchived)
+                .isEmpty();
     List<String> disks = kept.record().guest().disks();
     boolean hasNewerDisks =
         kept.record().run().end() == GuestRecord.End.ON_PURPOSE

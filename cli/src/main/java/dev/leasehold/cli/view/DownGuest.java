@@ -24,11 +24,11 @@ final class DownGuest {
    */
   static Optional<WhyAnswer> explain(Report report, String name, Instant now) {
     List<Guest> named = report.guests().stream().filter(it -> it.name().equals(name)).toList();
-    boolean isFailingOver = named.stream().anyMatch(it -> it.state() == Guest.State.FAILING_OVER);
+    // A guest that is down may be listed as failing over although no host will restart it.
     return report.problemsOf(ProblemKind.GUEST_DOWN).stream()
         .filter(problem -> problem.subject().equals(name))
         .map(problem -> ProblemText.oneLine(ProblemText.sentence(problem)))
-        .map(sentence -> WhyAnswer.critical(sentence, isFailingOver ? HA_RESTARTS : ""))
+        .map(sentence -> WhyAnswer.critical(sentence, ""))
         .findFirst()
         .or(() -> named.stream().flatMap(it -> byState(report, it, now).stream()).findFirst());
   }

@@ -46,7 +46,7 @@ class DownGuestTest {
         .hasValue(
             "guest web of host kvm1 is failing over; HA restarts it, so do not start it by hand");
     report.addProblem(ProblemKind.GUEST_DOWN.problem().with(Field.GUEST, "web"));
-    assertThat(why("web").orElseThrow()).contains("is DOWN").endsWith("do not start it by hand");
+    assertThat(why("web").orElseThrow()).contains("is DOWN").doesNotContain("HA restarts it");
   }
 
   @Test

@@ -18,6 +18,8 @@ import dev.leasehold.linux.FileCredentials;
 import dev.leasehold.linux.ImageProbe;
 import dev.leasehold.ondisk.ShellWord;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -27,6 +29,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -41,6 +44,8 @@ import java.util.stream.Stream;
  * <p>One platform thread polls, and any thread may ask for the problems.
  */
 final class ImageAlarms {
+  private static final int MAX_COPIES = 20;
+
   private final Path directory;
   private final DirectoryScan<List<DomainStatus>> guests;
   private final String host;
@@ -157,16 +162,26 @@ final class ImageAlarms {
             .orElse(disk.path());
     String name = guest.domain().name();
     // Other guests may need to save the same file, unless the disk is this guest's alone.
-    String copy =
+    String saved =
         (GuestDisks.isFile(disk.path()) && !disk.shared()
                 ? disk.path()
                 : removed + "." + name + "." + drive)
             + ".saved";
+    // An earlier rescue may have left a copy, which libvirt would refuse to overwrite.
+    String copy =
+        IntStream.rangeClosed(1, MAX_COPIES)
+            .mapToObj(number -> number == 1 ? saved : saved + number)
+            .filter(it -> !Files.exists(Path.of(it), LinkOption.NOFOLLOW_LINKS))
+            .findFirst()
+            .orElse(saved);
     // A switch to the copy would part the guest from the other writers of a shareable disk.
     boolean switches = disk.access() != DomainDisk.Access.SHAREABLE;
-    return ("do not stop it; unless you can rename the original back, save the disk, without its"
+    return ("do not stop it; unless you can rename the original back, %ssave the disk, without its"
             + " snapshots, on host %s: virsh blockcopy %s %s %s --transient-job --wait %s")
         .formatted(
+            switches
+                ? ""
+                : "unmount the disk in all its guests, because later writes are lost, and ",
             host,
             ShellWord.of(name),
             ShellWord.of(drive),

@@ -81,6 +81,18 @@ class ImageAlarmsTest {
   }
 
   @Test
+  void theRescueNeverNamesACopyThatExists() throws Exception {
+    replace("shareable");
+    Files.createFile(dir.resolve("shareable.web1.vdc.saved"));
+    alarms.poll();
+
+    assertThat(poll(Field.REMEDY))
+        .singleElement()
+        .asString()
+        .contains("unmount the disk in all its guests", " shareable.web1.vdc.saved2 ");
+  }
+
+  @Test
   void aRemovedTemplateIsAnAlarm() throws Exception {
     assertThat(poll(Field.FILE)).isEmpty();
     Files.delete(dir.resolve("template"));

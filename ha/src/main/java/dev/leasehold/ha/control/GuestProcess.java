@@ -166,10 +166,10 @@ public interface GuestProcess {
   Optional<String> olderDisks(GuestRecord record);
 
   /**
-   * Says why the process must not start, if it reaches a disk of the recorded run by another path.
+   * Says why the process must not start, if it reaches a disk of a recorded run by another path.
    * That path has another lease, which the recorded run does not hold.
    */
-  Optional<String> diskUnderAnotherPath(GuestRecord record);
+  Optional<String> diskUnderAnotherPath(List<GuestRecord> records);
 
   /** Returns the files of the process's firmware state, as they relate to the guest's record. */
   FirmwareFiles firmware(Optional<RecordWithArchive> recorded) throws IOException;

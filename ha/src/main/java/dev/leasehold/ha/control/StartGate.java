@@ -20,6 +20,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 
 /**
  * Checks each start of one guest on this host while libvirt waits for the guest's leases, whoever
@@ -144,7 +145,7 @@ public final class StartGate {
     boolean isCopy;
     try {
       last = lastRecord(guest, process);
-      Optional<String> alias = last.flatMap(process::diskUnderAnotherPath);
+      Optional<String> alias = process.diskUnderAnotherPath(withOtherGuests(last, guest));
       if (alias.isPresent()) {
         throw LeaseFailure.unavailable(alias.get());
       }
@@ -168,6 +169,15 @@ public final class StartGate {
     if (older.isPresent()) {
       throw LeaseFailure.unavailable(older.get());
     }
+  }
+
+  /** Returns a guest's record, and the records of the other guests as they were last listed. */
+  private List<GuestRecord> withOtherGuests(Optional<GuestRecord> own, Guest guest) {
+    Stream<GuestRecord> others =
+        cluster.last().stream()
+            .flatMap(it -> it.facts().records().stream())
+            .filter(it -> !it.uuid().equals(guest.uuid()));
+    return Stream.concat(own.stream(), others).toList();
   }
 
   /**

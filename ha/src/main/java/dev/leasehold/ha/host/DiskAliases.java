@@ -9,70 +9,80 @@ import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * Finds a definition that reaches a disk of a guest's recorded run by another path, as through a
- * symbolic link or a second mount. A lease belongs to a path, so the leases would let both run. The
- * methods block for as long as the storage of the disks does.
+ * Finds a definition that reaches a disk of a running guest by another path, as through a symbolic
+ * link or a second mount. A lease belongs to a path, so the leases would let both run. The methods
+ * block for as long as the storage of the definition's disks does.
  *
  * @param leases the lease store
  */
-record DiskAliases(GuestRecord record, Path leases) {
+record DiskAliases(Path leases) {
 
   /**
-   * Says why a definition must not be started while the recorded run may last.
+   * Says why a definition must not be started while the runs of some records may last.
    *
    * @param name the guest's name on this host
    */
-  Optional<String> refusal(String name, Domain domain) {
-    if (record.run().end() != GuestRecord.End.NONE) {
-      return Optional.empty();
-    }
-    List<String> images = files(GuestDisks.images(domain));
-    // The lease refuses a definition that also has the recorded path.
-    List<String> lacking =
-        files(record.guest().disks()).stream().filter(disk -> !images.contains(disk)).toList();
-    for (String path : images) {
-      Optional<String> same = lacking.stream().filter(disk -> isSame(disk, path)).findFirst();
-      if (same.isPresent()) {
-        return Optional.of(
-            ("disk %s of guest %s is the same as %s, on which guest %s may still run on host %s."
-                    + " Each path has a lease of its own, so both could write to that disk; to"
-                    + " replace this definition with the one of that run: leasehold guests %s --xml"
-                    + " | virsh define /dev/stdin")
-                .formatted(
-                    path,
-                    name,
-                    same.get(),
-                    record.guest().name(),
-                    record.run().host(),
-                    ShellWord.of(record.guest().name())));
+  Optional<String> refusal(String name, Domain domain, List<GuestRecord> records) {
+    List<String> images = GuestDisks.images(domain);
+    DiskIdentities identities = new DiskIdentities(leases);
+    for (String path : images.stream().filter(it -> it.startsWith("/")).toList()) {
+      Optional<DiskIdentity> here = identities.find(path);
+      for (GuestRecord record : records) {
+        boolean isOwn = record.uuid().equals(domain.uuid());
+        Optional<String> same =
+            record.guest().disks().stream()
+                // The lease refuses a definition that also has the recorded path.
+                .filter(
+                    disk -> record.run().end() == GuestRecord.End.NONE && !images.contains(disk))
+                .filter(
+                    disk ->
+                        // An inode number alone may be that of another guest's removed image. The
+                        // guest's own recorded path may exist only on the other host.
+                        isOwn
+                            ? hasIdentity(record, disk, here) || isSameFile(disk, path)
+                            : hasIdentity(record, disk, here) && isSameFile(disk, path))
+                .findFirst();
+        if (same.isPresent()) {
+          return Optional.of(message(name, path, same.get(), record, isOwn));
+        }
       }
     }
     return Optional.empty();
   }
 
-  private static List<String> files(List<String> disks) {
-    return disks.stream().filter(disk -> disk.startsWith("/")).toList();
+  private static String message(
+      String name, String path, String recordedPath, GuestRecord record, boolean isOwn) {
+    String remedy =
+        isOwn
+            ? "to replace this definition with the one of that run: leasehold guests %s --xml | virsh define /dev/stdin"
+                .formatted(ShellWord.of(record.guest().name()))
+            : "give this guest a disk of its own, or name that disk by the same path: virsh edit "
+                + ShellWord.of(name);
+    return ("disk %s of guest %s is the same as %s, on which guest %s may still run on host %s."
+                + " Each path has a lease of its own, so both could write to that disk; %s")
+        .formatted(path, name, recordedPath, record.guest().name(), record.run().host(), remedy);
   }
 
-  private boolean isSame(String recordedDisk, String path) {
-    // The recorded path may exist only on the other host, or lead to another mount of the share.
-    Optional<DiskIdentity> here = new DiskIdentities(leases).find(path);
-    return isSameFile(recordedDisk, path)
-        || record.guest().identities().stream()
-            .filter(had -> had.path().equals(recordedDisk))
-            .anyMatch(had -> here.filter(it -> isSurelySame(had, it)).isPresent());
+  private static boolean hasIdentity(GuestRecord record, String disk, Optional<DiskIdentity> here) {
+    return here.isPresent()
+        && record.guest().identities().stream()
+            .anyMatch(had -> had.path().equals(disk) && isSurelySame(had, here.get()));
   }
 
-  private static boolean isSameFile(String one, String other) {
+  /** Whether two paths lead to one file on this host. False if one of them leads nowhere. */
+  static boolean isSameFile(String one, String other) {
     try {
-      return Files.isSameFile(Path.of(one), Path.of(other));
-    } catch (IOException e) {
-      return false; // A path that leads nowhere on this host is left to its recorded identity.
+      return one.startsWith("/")
+          && other.startsWith("/")
+          && Files.isSameFile(Path.of(one), Path.of(other));
+    } catch (IOException | InvalidPathException e) {
+      return false;
     }
   }
 
@@ -84,6 +94,6 @@ record DiskAliases(GuestRecord record, Path leases) {
             : had.inode() != 0
                 && had.inode() == here.inode()
                 && (Sharing.of(had.type()) != Sharing.UNKNOWN || had.id().equals(here.id()));
-    return isKnown && had.isSame(here, false);
+    return isKnown && had.isSame(here, /* isSameHost= */ false);
   }
 }

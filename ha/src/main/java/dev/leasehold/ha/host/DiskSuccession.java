@@ -72,6 +72,23 @@ public record DiskSuccession(GuestRecord record) {
 
   /** Like {@link #refusal(String, Domain)}, for a definition that was written at the given time. */
   Optional<String> refusal(String name, Domain domain, Optional<Instant> written) {
+    return refusal(name, "on this host", domain, written);
+  }
+
+  /**
+   * Like {@link #refusal(String, Domain)}, for the persistent definition in the guest's archive.
+   * Check that before it is defined anywhere, because it then looks like a fresh edit.
+   */
+  public Optional<String> refusalOfArchived(Domain domain) {
+    return refusal(
+        record.guest().name(),
+        "from its last host",
+        domain,
+        Optional.of(record.guest().definition().written()));
+  }
+
+  private Optional<String> refusal(
+      String name, String where, Domain domain, Optional<Instant> written) {
     List<String> disks = GuestDisks.exclusive(domain);
     List<String> coming = pendingDisks();
     // A definition that names a snapshot's new overlay is current, unless a block job
@@ -91,10 +108,11 @@ public record DiskSuccession(GuestRecord record) {
     return newer.isEmpty()
         ? Optional.empty()
         : Optional.of(
-            ("the definition of guest %s on this host is OLDER than its data: on host %s the guest"
+            ("the definition of guest %s %s is OLDER than its data: on host %s the guest"
                     + " last used %s, which this definition lacks; %s")
                 .formatted(
                     name,
+                    where,
                     record.run().host(),
                     String.join(", ", newer),
                     record.outdatedAdvice("all data that only those images have")));
@@ -104,7 +122,18 @@ public record DiskSuccession(GuestRecord record) {
   private Stream<String> namesInRecord(Domain domain) {
     List<String> unleased =
         record.guest().unleased().isEmpty() ? List.of() : domain.unidentifiedDisks();
-    return Stream.concat(GuestDisks.exclusive(domain).stream(), unleased.stream());
+    return Stream.concat(
+        GuestDisks.exclusive(domain).stream().map(this::asEarlierImage), unleased.stream());
+  }
+
+  /** Returns the recorded path of an image that the guest has left, if a disk is that very file. */
+  private String asEarlierImage(String disk) {
+    return record.guest().disks().contains(disk)
+        ? disk
+        : Stream.concat(record.guest().below().stream(), record.guest().former().stream())
+            .filter(image -> DiskAliases.isSameFile(image, disk))
+            .findFirst()
+            .orElse(disk);
   }
 
   private String changeOfDisks(String name, List<String> coming) {

@@ -282,8 +282,8 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
   }
 
   @Override
-  public Optional<String> diskUnderAnotherPath(GuestRecord record) {
-    return new DiskAliases(record, leaseDirectory()).refusal(files.name(), files.domain());
+  public Optional<String> diskUnderAnotherPath(List<GuestRecord> records) {
+    return new DiskAliases(leaseDirectory()).refusal(files.name(), files.domain(), records);
   }
 
   @Override

@@ -149,7 +149,7 @@ public record StoppedGuestMover(
             () ->
                 Optional.of("it has " + record.guest().bound())
                     .filter(_ -> !record.guest().bound().isEmpty()))
-        .or(() -> new DiskSuccession(record).refusal(record.guest().name(), domain.get()))
+        .or(() -> new DiskSuccession(record).refusalOfArchived(domain.get()))
         .or(
             () ->
                 new DiskIdentities(Path.of(config.diskLeaseDir()))

@@ -57,6 +57,17 @@ class DiskAliasesTest {
     assertThat(refusal(runningOn(link, List.of(identityAs(link))), disk)).isPresent();
   }
 
+  @Test
+  void anotherGuestIsRefusedTooButNotForAnInodeNumberThatIsUsedAgain() throws IOException {
+    UUID other = new UUID(0, 2);
+    Path link = Files.createSymbolicLink(images.resolve("link"), disk);
+    GuestRecord running = runningOn(disk.toString(), List.of(identityAs(disk.toString())));
+    GuestRecord onRemovedImage = runningOn("/removed", List.of(identityAs("/removed")));
+
+    assertThat(refusal(running, link, other)).get().asString().endsWith("virsh edit web");
+    assertThat(refusal(onRemovedImage, disk, other)).isEmpty();
+  }
+
   private DiskIdentity identityAs(String path) {
     DiskIdentity found = new DiskIdentities(images).find(disk.toString()).orElseThrow();
     return new DiskIdentity(path, found.type(), found.id(), found.inode(), found.withLeases());
@@ -89,10 +100,14 @@ class DiskAliasesTest {
   }
 
   private Optional<String> refusal(GuestRecord record, Path defined) {
+    return refusal(record, defined, GUEST);
+  }
+
+  private Optional<String> refusal(GuestRecord record, Path defined, UUID uuid) {
     String xml =
         "<domain><uuid>%s</uuid><memory>1024</memory><devices><disk><source file='%s'/><target dev='vda'/></disk></devices></domain>"
-            .formatted(GUEST, defined);
-    return new DiskAliases(record, images)
-        .refusal("web", GuestFiles.parse(xml.getBytes(UTF_8)).orElseThrow());
+            .formatted(uuid, defined);
+    return new DiskAliases(images)
+        .refusal("web", GuestFiles.parse(xml.getBytes(UTF_8)).orElseThrow(), List.of(record));
   }
 }

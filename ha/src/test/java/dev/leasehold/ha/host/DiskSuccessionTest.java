@@ -219,6 +219,30 @@ class DiskSuccessionTest {
         .isEqualTo(committing);
   }
 
+  @Test
+  void aLinkToTheImageBelowIsOlderHoweverNewItsDefinitionIs() throws IOException {
+    Files.createSymbolicLink(images.resolve("link"), images.resolve("data"));
+    GuestRecord onOverlay = kept.record().withDisksOf(domain(onOverlay()));
+
+    assertThat(
+            new DiskSuccession(onOverlay.withoutLeasesOf(kept.record().guest().disks()))
+                .refusal("web", domain(xml(1024, "system", "link")), Optional.of(LATER)))
+        .get()
+        .asString()
+        .contains("OLDER than its data");
+  }
+
+  @Test
+  void anArchivedDefinitionWithAnotherImageIsNotFetched() {
+    DiskSuccession succession = new DiskSuccession(kept.record());
+
+    assertThat(succession.refusalOfArchived(domain(original))).isEmpty();
+    assertThat(succession.refusalOfArchived(domain(xml(1024, "system", "new"))))
+        .get()
+        .asString()
+        .contains("from its last host is OLDER than its data");
+  }
+
   private String onOverlay() {
     return xml(1024, "system", "overlay")
         .replace(

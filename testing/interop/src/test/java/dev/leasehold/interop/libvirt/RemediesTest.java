@@ -49,6 +49,10 @@ class RemediesTest {
     assertThat(type("b", "leasehold stores forget").failed().output()).contains("/run/linked.raw");
     lab.start("b", "linked").failed();
 
+    String xml = lab.sh("b", "virsh dumpxml linked");
+    define("b", xml.replace(">linked<", ">other<").replaceFirst("<uuid>.*</uuid>", ""));
+    assertThat(lab.start("b", "other").failed().output()).contains("is the same as " + disk);
+
     type("b", command(refusal, "leasehold guests linked --xml [|] virsh define \\S+")).succeeded();
     assertThat(lab.start("b", "linked").failed().output()).contains("is in use by guest linked");
     assertThat(cluster.processes("linked")).containsExactly("a");

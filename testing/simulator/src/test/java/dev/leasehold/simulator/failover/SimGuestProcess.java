@@ -209,7 +209,7 @@ record SimGuestProcess(
   }
 
   @Override
-  public Optional<String> diskUnderAnotherPath(GuestRecord record) {
+  public Optional<String> diskUnderAnotherPath(List<GuestRecord> records) {
     return Optional.empty();
   }
 
