@@ -65,7 +65,7 @@ record DiskAliases(Path leases) {
             : "give this guest a disk of its own, or name that disk by the same path: virsh edit "
                 + ShellWord.of(name);
     return ("disk %s of guest %s is the same as %s, on which guest %s may still run on host %s."
-                + " Each path has a lease of its own, so both could write to that disk; %s")
+            + " Each path has a lease of its own, so both could write to that disk; %s")
         .formatted(path, name, recordedPath, record.guest().name(), record.run().host(), remedy);
   }
 

@@ -8,9 +8,6 @@ import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.interop.Programs;
 import dev.leasehold.testkit.NeedsRoot;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -42,6 +39,8 @@ class GuestFailoverTest {
       watchdog_fire_timeout = 30
       grace_period = 20
       """;
+
+  private static final String NBD_SERVER = "192.0.2.9";
 
   private final SideBySide stories = new SideBySide();
 
@@ -95,34 +94,28 @@ class GuestFailoverTest {
     }
   }
 
-  private static void deadBesideNbd(LibvirtLab lab) throws Exception {
-    Path image = lab.image(lab.disk("net.raw"));
-    Path socket = image.resolveSibling("nbd");
-    Process server =
-        new ProcessBuilder("qemu-nbd", "-t", "-e", "4", "-f", "raw", "-k", socket + "", image + "")
-            .redirectError(ProcessBuilder.Redirect.DISCARD)
-            .start();
-    try {
-      await(() -> Files.exists(socket));
-      Files.setPosixFilePermissions(socket, PosixFilePermissions.fromString("rw-rw-rw-"));
-      networkDisk(lab, socket);
-      dead(lab);
-    } finally {
-      server.destroyForcibly().waitFor();
-    }
+  /** Host b serves the network disk, at an address that outlives its cable to host a. */
+  private static void deadBesideNbd(LibvirtLab lab) {
+    lab.run("connect").succeeded();
+    lab.sh(
+        "b",
+        "ip address add %s/32 dev lo; qemu-nbd --fork -t -e 8 -f raw -x net -b %1$s %s </dev/null >/dev/null 2>&1"
+            .formatted(NBD_SERVER, lab.disk("net.raw")));
+    networkDisk(lab);
+    dead(lab);
   }
 
   /** Guest net has a network disk. It is refused on the other host, and migrates to a. */
-  private static void networkDisk(LibvirtLab lab, Path socket) {
+  private static void networkDisk(LibvirtLab lab) {
     String disk =
-        "<disk type='network'><source protocol='nbd' name=''><host transport='unix' socket='%s'/></source><target dev='vda'/></disk>"
-            .formatted(socket);
+        "<disk type='network'><source protocol='nbd' name='net'><host name='%s' port='10809'/></source><target dev='vda'/></disk>"
+            .formatted(NBD_SERVER);
     UUID uuid = new UUID(1, 1);
     lab.define(Map.of("DOMUUID", uuid.toString(), "LEASE_XML", disk), "b", "net");
     virsh(lab, "b", "start net");
     lab.define(Map.of("DOMUUID", uuid.toString(), "LEASE_XML", disk), "a", "net");
     assertThat(lab.start("a", "net").failed().output())
-        .contains("disk nbd+unix:" + socket + " is in use by guest net", "on host labb");
+        .contains("disk nbd://" + NBD_SERVER + ":10809/net is in use by guest net", "on host labb");
     lab.run("migrate", "b", "net").succeeded();
     assertThat(lab.query("b", "why", "net").output()).contains("guest net runs on host laba");
   }

@@ -245,6 +245,8 @@ class OneHostPerGuestTest {
         .contains(template)
         .doesNotContain("/etc/passwd");
 
+    aStoppedGuestStartsOnlyOnItsOwnTemplate(template);
+
     lab.sh("a", "truncate -s 8M %s.new; mv %1$s.new %1$s".formatted(template));
     assertThat(lab.leasehold("a", "migrate", "clone", "labb").failed().output())
         .contains(template + " was removed or replaced");
@@ -256,6 +258,26 @@ class OneHostPerGuestTest {
     lab.destroy("a", "clone");
     lab.sh("a", "qemu-img compare %s.original %s.saved".formatted(template, CLONE));
     assertThat(lab.sh("a", "virsh domblklist clone")).contains(CLONE + ".saved");
+  }
+
+  /** Also puts the true backing file into the header again, which a start by virsh believes. */
+  private void aStoppedGuestStartsOnlyOnItsOwnTemplate(String template) {
+    cluster.awaitReport(
+        "b",
+        "the record of the guest's arrival",
+        report -> HaCluster.guest(report, "clone").path("host").asText().equals("laba"));
+    lab.destroy("a", "clone");
+    cluster.awaitState("clone", "stopped");
+    lab.sh("a", "qemu-img rebase -u -F raw -b %s %s".formatted(template, CLONE));
+    lab.sh("a", "mv %s %1$s.aside; truncate -s 8M %1$s; chmod 666 %1$s".formatted(template));
+
+    String refusal = "the backing file %s of guest clone was replaced".formatted(template);
+    assertThat(lab.start("a", "clone").failed().output()).contains(refusal);
+    assertThat(lab.query("a", "why", "clone").failed().output()).contains(refusal);
+
+    lab.sh("a", "mv %s.aside %1$s".formatted(template));
+    lab.startSoon("a", "clone");
+    cluster.awaitState("clone", "running");
   }
 
   /** The crash breaks one bitmap, whose checkpoint is gone as after a failover, and loses one. */

@@ -29,7 +29,6 @@ class RemediesTest {
             aRunningGuestIsDefinedElsewhereThroughALink();
             aDefinitionIsOlderThanASnapshot();
             aGuestWithoutHaIsStartedWhereItIsNotDefined();
-            aBackingFileIsReplacedUnderAStoppedGuest();
           });
     }
   }
@@ -92,20 +91,6 @@ class RemediesTest {
     String advice = HaCluster.guest(cluster.report("b"), "lost").path("cause").asText();
     type("b", command(advice, "leasehold migrate lost && virsh start lost")).succeeded();
     assertThat(cluster.processes("lost")).containsExactly("b");
-  }
-
-  private void aBackingFileIsReplacedUnderAStoppedGuest() {
-    String base = lab.disk("linked.raw");
-    snapshot("linked", base + ".overlay");
-    lab.destroy("a", "linked");
-    cluster.awaitState("linked", "stopped");
-    lab.sh("a", "mv %1$s %1$s.original; truncate -r %1$s.original %1$s".formatted(base));
-
-    String refusal = "the backing file %s of guest linked was replaced".formatted(base);
-    assertThat(lab.start("a", "linked").failed().output()).contains(refusal);
-    assertThat(lab.query("a", "why", "linked").failed().output()).contains(refusal);
-    lab.sh("a", "mv %1$s.original %1$s".formatted(base));
-    lab.startSoon("a", "linked");
   }
 
   /** Gives a guest on host a an overlay, and waits until host b reads that in its record. */
