@@ -166,6 +166,8 @@ class GuestFailoverTest {
     assertThat(lab.sh("b", "cat /var/lib/leasehold/guests/replaced/stalled.xml.*"))
         .contains(namesake);
     assertThat(running(lab, "b")).containsExactly("net", "saved", "snap");
+    // Its disk is the only one on a network, so the lab's local lease directory is an alarm for it.
+    lab.destroy("b", "net");
     assertThat(virsh(lab, "b", "domblklist snap")).contains(newer, plugged);
     assertThat(virsh(lab, "b", "domblklist snap --inactive"))
         .contains(newer)
@@ -206,7 +208,7 @@ class GuestFailoverTest {
         "a",
         "guest snap has autostart enabled, but was not started here: it has been on host labb");
     assertThat(running(lab, "a")).isEmpty();
-    assertThat(running(lab, "b")).containsExactly("held", "net", "saved");
+    assertThat(running(lab, "b")).containsExactly("held", "saved");
     assertThat(lab.query("a", "why", "snap").output()).contains("it has been on host labb since");
     lab.awaitLog("a", "guest held has moved to host labb, so its definition here was put aside");
     assertThat(virsh(lab, "a", "list --all --name"))
