@@ -37,7 +37,7 @@ record DiskAliases(Path leases) {
         boolean isOwn = record.uuid().equals(domain.uuid());
         Optional<String> same =
             record.guest().disks().stream()
-                // The lease refuses a definition that also has the recorded path.
+                // If the definition has the recorded path too, the lease of that path refuses it.
                 .filter(
                     disk -> record.run().end() == GuestRecord.End.NONE && !images.contains(disk))
                 .filter(

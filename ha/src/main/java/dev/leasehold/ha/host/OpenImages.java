@@ -36,7 +36,7 @@ public final class OpenImages {
   /** The inode numbers of the files that QEMU has open, by the paths that still lead to them. */
   private final Map<String, Long> inodes = new HashMap<>();
 
-  /** Examines the named guest of this host; see the constructor. */
+  /** Finds the files that the named guest of this host has open; fails if the guest has ended. */
   public static OpenImages of(String guest, List<PathLinks> recorded, Path leases)
       throws IOException {
     GuestFiles files = GuestFiles.of(guest).orElseThrow(OpenImages::ended);

@@ -58,7 +58,7 @@ public record OverrideCheck(GuestRecord record, Evidence evidence) {
             .filter(holder -> !isLeftOver(holder))
             .flatMap(holder -> mayRunOn(holder).stream())
             .findFirst();
-    // A host that has yet to record the guest's end has released the leases already.
+    // Free leases prove that the guest has ended, even if its host has not recorded that yet.
     boolean hasReleasedAll =
         !leases.isEmpty() && leases.stream().allMatch(it -> it.equals(Optional.of(List.of())));
     return byLeases.isPresent()
@@ -82,7 +82,10 @@ public record OverrideCheck(GuestRecord record, Evidence evidence) {
         : liveness == Liveness.REPLACED;
   }
 
-  /** A host that has tried to restart the guest has made sure that the recorded run had ended. */
+  /**
+   * Whether the recorded run provably has ended. A host that has tried to restart the guest has
+   * made sure of that.
+   */
   private boolean isKnownToHaveEnded() {
     return record.tried()
         || record.run().end().isUnintended()

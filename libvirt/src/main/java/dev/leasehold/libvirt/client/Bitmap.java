@@ -25,7 +25,7 @@ public record Bitmap(String node, String name, boolean isInconsistent) {
 
   private static final String STRING = "\"((?:[^\"\\\\]++|\\\\.)*+)\"";
 
-  /** A brace, or a string with the plain value that it may be the key of. */
+  /** A token of QEMU's JSON: a brace, a string, or a key whose value is a string or true. */
   private static final Pattern TOKEN =
       Pattern.compile("[{}]|" + STRING + "(?:\\s*+:\\s*+(?:" + STRING + "|(true)))?");
 
@@ -60,7 +60,7 @@ public record Bitmap(String node, String name, boolean isInconsistent) {
     return new Bitmap(node, object.getOrDefault("name", ""), object.containsKey("inconsistent"));
   }
 
-  /** Returns the command that removes all of these bitmaps, or none. */
+  /** Returns the QMP command that removes these bitmaps in one transaction. */
   static String removalOf(List<Bitmap> bitmaps) {
     return bitmaps.stream()
         .map(

@@ -226,7 +226,10 @@ final class UnwantedPause {
     }
   }
 
-  /** No resume is offered, because a person cannot know more than the leases do. */
+  /**
+   * Returns the failure for a paused guest whose memory may be stale. It advises no resume, because
+   * a person cannot know better than the leases whether the guest has run elsewhere.
+   */
   private LeaseFailure mayBeStale(String cause) {
     return LeaseFailure.unavailable(
         ("%s. Do not resume it: its memory state may be stale, and would then damage its disks. To"
