@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -144,6 +145,55 @@ class TlaModels {
   })
   void aHandoverGoesWrongWithout(String rule, String invariant) throws Exception {
     assertThat(check("Handover", List.of("Without = \"" + rule + "\"")))
+        .contains("Error: Invariant " + invariant + " is violated.");
+  }
+
+  @Test
+  void guestRecordsHaveNoError() throws Exception {
+    hasNoError("GuestRecords");
+  }
+
+  @ParameterizedTest(name = "{0}: {1}")
+  @CsvSource({
+    "a run keeps its epoch, StopStands",
+    "a stop leaps, StopStands",
+    "amend in the epoch, NoEarlierRun",
+    "new id, NewestStays",
+    "new id, OneWriter",
+    "own files, NoEarlierRun", // All hosts write one file, and the last write wins.
+    "precedence, EndStands",
+    "rank, NoEarlierRun",
+    "read after the check, NoEarlierRun",
+    "read before the check, NoEarlierRun",
+    "remove afterwards, NewestStays",
+    "remove only lower epochs, NewestStays",
+  })
+  void guestRecordsGoWrongWithout(String rule, String invariant) throws Exception {
+    String[] others =
+        Stream.of("NoEarlierRun", "StopStands", "EndStands", "NewestStays", "OneWriter")
+            .filter(it -> !it.equals(invariant))
+            .map(it -> "INVARIANT " + it)
+            .toArray(String[]::new);
+    assertThat(check("GuestRecords", List.of("Without = \"" + rule + "\""), others))
+        .contains("Error: Invariant " + invariant + " is violated.");
+  }
+
+  @Test
+  void guestRecordsWithstandTheSharesWriter() throws Exception {
+    assertThat(check("GuestRecords", List.of("Writes = 2", "Attacks = 2")))
+        .contains("Model checking completed. No error has been found.");
+  }
+
+  @ParameterizedTest(name = "{0}: {1}")
+  @CsvSource({
+    "mark, Heals",
+    "obey marks, Heals",
+    "remember, NoReplay",
+    "remove damaged files, Heals",
+  })
+  void guestRecordsYieldToTheSharesWriterWithout(String rule, String invariant) throws Exception {
+    List<String> constants = List.of("Writes = 2", "Attacks = 2", "Without = \"" + rule + "\"");
+    assertThat(check("GuestRecords", constants))
         .contains("Error: Invariant " + invariant + " is violated.");
   }
 

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** The models of docs/tla are those that TLC has checked, for which it needs a long time. */
 class TlaModelsTest {
   private static final String CHECKED =
-      "5566d0bd5c2c67c2a14ffcdb5a3e26706c39b5a46ca8d53190e77ef9d97ed59d";
+      "75bb0bb368bacb5371e8fa1416519af2348b5a2201f1082edf0db5801f32aaa8";
 
   @Test
   void haveNotChangedSinceTlcCheckedThem() throws Exception {
