@@ -4,7 +4,7 @@
 # The file "sent" has those of the present scene, as HOST|TIME|LEVEL|EVENT|ABOUT|TEXT.
 
 # These events tell of one moment, so no notification ends them.
-momentary='autostart_skipped|disk_shared|guest_crashed|guest_ended|holder_killed|host_dead|host_fenced|lease_restored|settings_refused'
+momentary='autostart_skipped|disk_shared|guest_crashed|holder_killed|host_dead|host_fenced|lease_restored|settings_refused'
 declare -A judged=([kvm1]=0 [kvm2]=0) # how many notifications of each host are older than the present scene
 
 # Of a host that is off, the last copy counts.

@@ -124,7 +124,7 @@ class SiteRecoveryTest {
     awaitState(kvm1, "router", "running");
 
     kvm1.ok("rm /etc/exports; virsh destroy router; virsh start router");
-    kvm1.until("test ! -e /srv/nas/leases/guests/guest-$(virsh domuuid router)");
+    kvm1.until("! ls /srv/nas/leases/guests | grep record-$(virsh domuuid router)");
   }
 
   @Test

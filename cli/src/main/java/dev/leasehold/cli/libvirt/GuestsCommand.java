@@ -209,16 +209,15 @@ public final class GuestsCommand extends Subcommand {
     String name = Printable.line(guest.guest().name());
     Optional<GuestStore.RecordWithArchive> kept = store.kept(guest.uuid());
     GuestRecord newest = kept.map(GuestStore.RecordWithArchive::record).orElse(guest);
-    if (!newest.isSameRun(guest)) {
+    // The archive stays, because it may have the only copy of the guest's TPM state.
+    GuestArchive archive =
+        kept.map(GuestStore.RecordWithArchive::archive).orElse(GuestArchive.EMPTY);
+    if (!newest.isSameRun(guest) || !store.amend(newest, newest.forgotten(), archive)) {
       throw new Failure(
           ExitCode.LEASE_BUSY,
-          "nothing was changed for guest %s, because it has just been started on host %s\nSee \"leasehold guests\"."
-              .formatted(name, Printable.line(newest.run().host())));
+          "nothing was changed for guest %s, because a host has just changed its record, as at a start\nSee \"leasehold guests\"."
+              .formatted(name));
     }
-    // The archive stays, because it may have the only copy of the guest's TPM state.
-    store.keep(
-        newest.forgotten(),
-        kept.map(GuestStore.RecordWithArchive::archive).orElse(GuestArchive.EMPTY));
     VisibleEffect.await(config.diskLeaseDir(), terminal);
     List<String> disks = guest.guest().disks();
     String lastDisks =

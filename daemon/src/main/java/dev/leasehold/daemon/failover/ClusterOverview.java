@@ -482,8 +482,8 @@ final class ClusterOverview {
             .with(Field.GUEST, lost.guest().name())
             .with(Field.HOST, lost.run().host())
             .because(cause);
-    if (end == End.ON_PURPOSE) {
-      return problem.with(Field.END, "exited"); // The guest has left that host by a migration.
+    if (end == End.ON_PURPOSE || end == End.MIGRATED || end == End.UNKNOWN) {
+      return problem.with(Field.END, "exited");
     }
     return end.isUnintended()
         ? problem.with(Field.END, end.name().toLowerCase(Locale.ROOT))

@@ -146,7 +146,6 @@ final class DaemonSite implements Ports.DaemonPort {
           case CRASHED -> EventName.GUEST_CRASHED;
           case RESTARTED -> EventName.GUEST_RESTARTED;
           case MOVED -> EventName.GUEST_MOVED;
-          case ENDED -> EventName.GUEST_ENDED;
           case AUTOSTART_SKIPPED -> EventName.AUTOSTART_SKIPPED;
         };
     context.events().add(name, FailoverService.LOCKSPACE, event.facts(), event.message());

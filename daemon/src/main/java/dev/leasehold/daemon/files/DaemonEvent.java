@@ -128,7 +128,7 @@ public record DaemonEvent(
       case HOLDER_KILLED -> lockspace + " process " + fact("pid");
       case LEASE_TAKEN_OVER, UNKNOWN_LEASE_FORMAT ->
           facts.containsKey("lease") ? lockspace + " lease " + fact("lease") : lockspace;
-      case GUEST_CRASHED, GUEST_ENDED, GUEST_RESTARTED, GUEST_MOVED -> "guest " + fact("uuid");
+      case GUEST_CRASHED, GUEST_RESTARTED, GUEST_MOVED -> "guest " + fact("uuid");
       case SETTING_CHANGED -> "setting " + fact("setting");
       case SETTINGS_REFUSED -> "settings";
       case GUEST_PROTECTED -> "leases of " + fact("guest");

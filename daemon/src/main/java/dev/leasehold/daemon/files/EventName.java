@@ -24,8 +24,6 @@ public enum EventName {
 
   /** The QEMU of a guest has crashed on this host, or was killed. */
   GUEST_CRASHED(System.Logger.Level.WARNING),
-  /** A guest has ended for an unknown cause, and is not restarted. */
-  GUEST_ENDED(System.Logger.Level.ERROR),
   /** A guest that was lost with its host was restarted on this host. */
   GUEST_RESTARTED(System.Logger.Level.WARNING),
   /** A guest has come to this host by a migration, or by the cold move of a drain. */

@@ -29,7 +29,13 @@ public enum Action {
   /** Records that a drain has stopped the guest, because its host has died before it could. */
   RECORD_HAND_OVER,
 
-  /** Records a lost guest as stopped on purpose, so that no host restarts it. */
+  /** Records the destination of a migration, which has ended or died before it could. */
+  RECORD_ARRIVAL,
+
+  /** Records that a guest has ended here, although libvirt does not say why. */
+  RECORD_UNKNOWN_END,
+
+  /** Records that a person wants a lost guest to stay down, so that no host restarts it. */
   CANCEL_FAILOVER,
 
   /** Takes the claim of a lost guest, and starts the guest from its record. */

@@ -55,6 +55,9 @@ final class AutostartRules {
   private static BootDecision evaluate(
       GuestView view, GuestRecord record, MembershipView hosts, Examination found) {
     End end = record.run().end();
+    if (end == End.MIGRATED) {
+      return BootDecision.MOVED;
+    }
     if (!view.isFromThisMachine(record)) {
       return isLeftToThisHost(view, record) ? BootDecision.STARTS : BootDecision.MOVED;
     }
@@ -63,7 +66,11 @@ final class AutostartRules {
         && !RecordedLeases.liveness(record, hosts).isGone()) {
       return BootDecision.STARTS;
     }
-    if (!record.wantsFailover() || found.policies().isHaOff(record) || found.leases().isSettled()) {
+    // A boot starts a guest with autostart whether it was stopped or has crashed.
+    if (!record.wantsFailover()
+        || end == End.UNKNOWN
+        || found.policies().isHaOff(record)
+        || found.leases().hasEndedUnrecorded()) {
       return found.leases().wasUsedElsewhere() ? BootDecision.MOVED : BootDecision.STARTS;
     }
     boolean mayBeStoppedOnPurpose =

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.GuestRecord.Run;
 import dev.leasehold.ha.record.GuestRecords;
+import dev.leasehold.ha.record.Home;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.util.List;
@@ -26,6 +29,9 @@ record Examiner(Ports ports, GuestLedger ledger) {
     try {
       return stopped.isPresent() ? ofOutage(stopped.get(), hosts, at) : ofRecord(hosts, at);
     } catch (IOException | RuntimeException e) {
+      if (e instanceof RuntimeException bug) {
+        ports.reportBug("the examination of guest " + ledger.uuid(), bug);
+      }
       return new Examination(
           at,
           stopped.or(ledger::record),
@@ -33,6 +39,7 @@ record Examiner(Ports ports, GuestLedger ledger) {
           Examination.Policies.DEFAULT,
           LeaseEvidence.NONE,
           false,
+          Optional.empty(),
           Optional.of(Reason.of(e)));
     }
   }
@@ -49,6 +56,7 @@ record Examiner(Ports ports, GuestLedger ledger) {
         Examination.Policies.DEFAULT,
         LeaseEvidence.read(run, hosts, ports.cluster()),
         isTakenInHand,
+        Optional.empty(),
         Optional.empty());
   }
 
@@ -73,6 +81,7 @@ record Examiner(Ports ports, GuestLedger ledger) {
           Examination.Policies.DEFAULT,
           LeaseEvidence.NONE,
           false,
+          Optional.empty(),
           Optional.empty());
     }
     GuestRecord record = stored.get();
@@ -81,14 +90,48 @@ record Examiner(Ports ports, GuestLedger ledger) {
             store.policy(record.uuid().toString()),
             store.policy(record.run().machine()),
             store.policy(ports.settings().machine()));
+    LeaseEvidence leases = LeaseEvidence.read(record, hosts, ports.cluster());
+    boolean mayHaveMigrated =
+        !leases.coversAll(record) && !record.tried() && record.run().end() != End.ON_PURPOSE;
     return new Examination(
         at,
         stored,
         file,
         policies,
-        LeaseEvidence.read(record, hosts, ports.cluster()),
-        isTakenInHand(record),
+        leases,
+        leases.liveSuccessors().isEmpty() && isTakenInHand(record),
+        mayHaveMigrated ? arrived(record, hosts) : Optional.empty(),
         Optional.empty());
+  }
+
+  /** See {@link Examination#arrived}. */
+  private Optional<GuestRecord> arrived(GuestRecord record, MembershipView hosts)
+      throws IOException {
+    Optional<UnrecordedArrival> found =
+        UnrecordedArrival.find(record, ports.store().arrivals(record.uuid()), ports.cluster());
+    if (found.isEmpty()) {
+      return Optional.empty();
+    }
+    Run run = found.get().run();
+    if (record.isOf(run.machine(), run.id())) {
+      // A destination that was recorded while it was only unresponsive may have got further since.
+      return Optional.of(record.withLeases(found.get().leases())).filter(it -> !it.equals(record));
+    }
+    boolean isHere = run.member().equals(hosts.me());
+    Liveness liveness = hosts.liveness(run.member());
+    boolean canRecordItself =
+        isHere
+            ? ports.processes().isAlive(record.uuid(), run.pid())
+            : !liveness.isGone() && liveness != Liveness.UNRESPONSIVE;
+    if (canRecordItself) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        record.arrivedAt(
+            run,
+            found.get().leases(),
+            ports.definitions().find(record.uuid(), record.guest().name()).filter(_ -> isHere),
+            Home.next(record, run.machine(), run.host(), false, ports.store()::policiesOfMove)));
   }
 
   /** See {@link Examination#isTakenInHand}. */
@@ -96,6 +139,8 @@ record Examiner(Ports ports, GuestLedger ledger) {
     if (!record.run().machine().equals(ports.settings().machine())
         || !record.wantsFailover()
         || record.run().end() == End.DRAINED
+        || record.run().end() == End.MIGRATED
+        || record.run().isArrival()
         || record
             .leftovers()
             .wasRemoved(

@@ -300,7 +300,7 @@ final class GuestController {
     Optional<GuestProcess> complete = now.filter(it -> !it.isStarting() && !it.isArriving());
     if (complete.isPresent()) {
       ports.definitions().hasStarted(uuid);
-      runs.hasStarted(complete.get().id());
+      ledger.change(it -> it.started(complete.get().id()));
       int pid = complete.get().guest().pid();
       if (!inProgress.isStart()
           && note()
@@ -499,6 +499,8 @@ final class GuestController {
   private boolean isTimeDependent(Decision next, Optional<ClusterSnapshot> snapshot) {
     GuestNote note = note();
     return next.downtime().isPresent()
+        || next.reason() == GuestReason.RUNS_UNRECORDED
+        || next.reason() == GuestReason.MIGRATION_UNRECORDED
         || isStartPending()
         || leftover.isPending()
         || examination.filter(it -> it.hasFailed() && it.record().equals(record())).isPresent()
@@ -524,9 +526,10 @@ final class GuestController {
                     switch (it) {
                       case INTENDED -> GuestNote.Cause.ON_PURPOSE;
                       case START_FAILED ->
-                          runs.isRescue(open.orElseThrow().run())
+                          note().isRescue(open.orElseThrow().run())
                               ? GuestNote.Cause.CRASHED
                               : GuestNote.Cause.ON_PURPOSE;
+                      case MIGRATED -> GuestNote.Cause.MIGRATED;
                       case CRASHED -> GuestNote.Cause.CRASHED;
                       case UNKNOWN -> GuestNote.Cause.UNKNOWN;
                     });
@@ -674,12 +677,16 @@ final class GuestController {
     boolean isBug = !(e instanceof IOException);
     pausedUntil = ports.nanos() + (isBug ? AFTER_BUG : RETRY_DELAY).toNanos();
     comparisons.dueAt(pausedUntil);
-    ports
-        .daemon()
-        .log(
-            isBug ? System.Logger.Level.ERROR : System.Logger.Level.DEBUG,
-            "the controller of guest %s has failed, and tries again: %s"
-                .formatted(name(), isBug ? e : Reason.of(e)));
+    if (e instanceof RuntimeException bug) {
+      ports.reportBug("the controller of guest " + name(), bug);
+    } else {
+      ports
+          .daemon()
+          .log(
+              System.Logger.Level.DEBUG,
+              "the controller of guest %s has failed, and tries again: %s"
+                  .formatted(name(), Reason.of(e)));
+    }
   }
 
   // ---- the actions, each on a task of its own ----
@@ -704,7 +711,12 @@ final class GuestController {
       case EXAMINE -> examine(view);
       case FENCE -> askForFencing(view, chosen);
       case RECORD_HAND_OVER -> end(view.record().orElseThrow(), End.DRAINED);
-      case CANCEL_FAILOVER -> end(view.record().orElseThrow(), End.ON_PURPOSE);
+      case RECORD_UNKNOWN_END -> end(view.record().orElseThrow(), End.UNKNOWN);
+      case RECORD_ARRIVAL -> {
+        GuestRecord arrived = view.examination().flatMap(Examination::arrived).orElseThrow();
+        boolean _ = ledger.replace(view.record().orElseThrow(), arrived);
+      }
+      case CANCEL_FAILOVER -> cancelFailover(view, view.record().orElseThrow());
       case RESTART, START_AFTER_OUTAGE -> attempt(view, chosen);
       case FORGET_OUTAGE -> forgetOutage(view);
       case AUTOSTART -> autostart(view.note().autostart().orElseThrow());
@@ -770,6 +782,15 @@ final class GuestController {
     boolean _ = ledger.replace(record, record.ended(end));
   }
 
+  /** A guest that may still run on a host without a watchdog does not count as stopped. */
+  private void cancelFailover(GuestView view, GuestRecord record) throws IOException {
+    boolean mayRun =
+        !view.isFromThisMachine(record)
+            && RecordedLeases.mayStillRun(
+                record, RecordedLeases.liveness(record, view.hosts().orElseThrow()));
+    boolean _ = ledger.replace(record, mayRun ? record.withoutHa() : record.ended(End.ON_PURPOSE));
+  }
+
   /** Makes one attempt to start a lost guest, and sets the time of the next attempt. */
   private void attempt(GuestView view, Decision chosen) {
     Optional<String> failure;
@@ -778,8 +799,11 @@ final class GuestController {
           chosen.action() == Action.RESTART
               ? restart(view, chosen)
               : startAfterOutage(view, chosen);
-    } catch (IOException | RuntimeException e) {
+    } catch (IOException e) {
       failure = Optional.of(String.valueOf(e.getMessage()));
+    } catch (RuntimeException e) {
+      hasFailed(e);
+      failure = Optional.of(Reason.of(e));
     }
     GuestView.Attempts before = view.progress().attempts();
     int failures = before.failures() + (failure.isPresent() ? 1 : 0);

@@ -22,8 +22,6 @@ public record GuestEvent(Kind kind, Map<String, Object> facts, String message) {
     RESTARTED,
     /** The guest has come to this host by a migration or a cold move. */
     MOVED,
-    /** The guest has ended for an unknown cause, and is not restarted. */
-    ENDED,
     /** The guest has autostart enabled, and was not started at boot. */
     AUTOSTART_SKIPPED
   }

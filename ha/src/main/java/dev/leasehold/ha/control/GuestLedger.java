@@ -6,6 +6,7 @@ import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.storage.Reason;
@@ -127,21 +128,30 @@ final class GuestLedger {
     return ports.store().kept(uuid).map(RecordWithArchive::archive).orElse(GuestArchive.EMPTY);
   }
 
-  /** Replaces the record and the archive. The caller must be in {@link #exclusively}. */
-  void write(GuestRecord next, GuestArchive archive) throws IOException {
-    ports.store().keep(next, archive);
-    remember(Optional.of(next));
+  /** See {@link GuestRecords#recordRun}. The caller must be in {@link #exclusively}. */
+  boolean recordRun(Optional<GuestRecord> read, GuestRecord next, GuestArchive archive)
+      throws IOException {
+    return rememberIf(ports.store().recordRun(read, next, archive), next);
   }
 
-  /** Replaces a record and keeps its archive; returns false if the stored record is another one. */
+  /** See {@link GuestRecords#amend}. The caller must be in {@link #exclusively}. */
+  boolean amend(GuestRecord read, GuestRecord next, GuestArchive archive) throws IOException {
+    return rememberIf(ports.store().amend(read, next, archive), next);
+  }
+
+  private boolean rememberIf(boolean isWritten, GuestRecord next) {
+    if (isWritten) {
+      remember(Optional.of(next));
+    }
+    return isWritten;
+  }
+
+  /** Amends a record and keeps its archive; returns false if the stored record is another one. */
   boolean replace(GuestRecord before, GuestRecord after) throws IOException {
     return exclusively(
         () -> {
           Optional<RecordWithArchive> kept = readKept().filter(it -> it.record().equals(before));
-          if (kept.isPresent()) {
-            write(after, kept.get().archive());
-          }
-          return kept.isPresent();
+          return kept.isPresent() && amend(before, after, kept.get().archive());
         });
   }
 

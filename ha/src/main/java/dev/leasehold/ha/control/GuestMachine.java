@@ -4,6 +4,7 @@ package dev.leasehold.ha.control;
 import static dev.leasehold.ha.control.GuestReason.CLUSTER_UNREADABLE;
 import static dev.leasehold.ha.control.GuestReason.CRASHED_WITHOUT_HA;
 import static dev.leasehold.ha.control.GuestReason.CRASH_UNRECORDED;
+import static dev.leasehold.ha.control.GuestReason.ENDED_WITHOUT_HA;
 import static dev.leasehold.ha.control.GuestReason.END_UNRECORDED;
 import static dev.leasehold.ha.control.GuestReason.FORGOTTEN;
 import static dev.leasehold.ha.control.GuestReason.HALTED;
@@ -49,7 +50,7 @@ import java.util.Set;
 final class GuestMachine {
   /**
    * How long after its join a host waits for libvirt to say why a guest has ended. Afterwards the
-   * guest is recorded as stopped on purpose, because the other hosts would restart it once {@link
+   * cause is recorded as unknown, because the other hosts would restart it once {@link
    * RestartRules#OWN_HOST_FIRST} is over.
    */
   private static final Duration CAUSE_OF_END = Duration.ofSeconds(30);
@@ -89,7 +90,10 @@ final class GuestMachine {
     boolean isUnrecorded =
         !process.isStarting()
             && !view.note().isCopy(process.id().pid())
-            && view.record().filter(it -> it.run().end() != End.ON_PURPOSE).isEmpty();
+            && view.record()
+                .map(it -> it.run().end())
+                .filter(end -> end != End.ON_PURPOSE && end != End.MIGRATED)
+                .isEmpty();
     Decision decision = isUnrecorded ? Decision.of(ACTIVE, PLAIN) : orByProcess(byRecord, process);
     if (isLeftOver(process)) {
       return decision.withAction(Action.KILL);
@@ -211,10 +215,14 @@ final class GuestMachine {
     if (isHandOverUnrecorded(record, liveness)) {
       return unchanged().withAction(Action.RECORD_HAND_OVER);
     }
+    End end = record.run().end();
+    if (end == End.MIGRATED || (end == End.UNKNOWN && record.wantsFailover())) {
+      return RestartRules.inDoubt(view, record);
+    }
     if (RecordedLeases.seemsLost(record, hosts)) {
       return RestartRules.lost(view, record);
     }
-    if (record.run().end() == End.NONE && !liveness.isGone()) {
+    if (end == End.NONE && !liveness.isGone()) {
       Decision decision =
           liveness == Liveness.UNRESPONSIVE ? onUnresponsiveHost(record) : onLiveHost(record);
       return RestartRules.isWorthFencing(view, record)
@@ -267,7 +275,7 @@ final class GuestMachine {
         isCauseOpen && liveness.isGone() && !RestartRules.hasJoinedWithin(CAUSE_OF_END, view);
     boolean mayHaveCrashed = isCauseOpen || ending.cause() == GuestNote.Cause.CRASHED;
     return Decision.of(UNKNOWN, mayHaveCrashed ? CRASH_UNRECORDED : END_UNRECORDED)
-        .withAction(isOverdue ? Action.CANCEL_FAILOVER : Action.NONE);
+        .withAction(isOverdue ? Action.RECORD_UNKNOWN_END : Action.NONE);
   }
 
   /**
@@ -331,7 +339,11 @@ final class GuestMachine {
             : " before its HA took effect";
     return Decision.of(
         FAILED,
-        record.run().end() == End.CRASHED ? CRASHED_WITHOUT_HA : LOST_WITHOUT_HA,
+        switch (record.run().end()) {
+          case CRASHED -> CRASHED_WITHOUT_HA;
+          case UNKNOWN -> ENDED_WITHOUT_HA;
+          default -> LOST_WITHOUT_HA;
+        },
         hasHa(record) ? when : "",
         StartAdvice.of(record, liveness));
   }

@@ -20,6 +20,8 @@ import java.util.Optional;
  *     its leases. libvirt continues a start that nobody waits for, and such a start must not count
  *     as one by hand
  * @param autostart present while the guest is yet to be started by its autostart
+ * @param rescue a process that is to take over a guest which should run, until it is seen to run.
+ *     If its start fails, nobody has stopped the guest
  * @param copy the pid of a process that has the guest's UUID, but is another guest
  */
 public record GuestNote(
@@ -27,20 +29,27 @@ public record GuestNote(
     Optional<Outage> outage,
     Optional<GuestRecord> restart,
     Optional<Autostart> autostart,
+    Optional<RunId> rescue,
     Optional<Integer> copy) {
 
   /** The note of a guest about which there is nothing to keep. */
   public static final GuestNote NONE =
       new GuestNote(
-          Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty());
+          Optional.empty(),
+          Optional.empty(),
+          Optional.empty(),
+          Optional.empty(),
+          Optional.empty(),
+          Optional.empty());
 
   /** Why a process has ended. */
   public enum Cause {
     /** libvirt has yet to say why. */
     OPEN(End.NONE),
     ON_PURPOSE(End.ON_PURPOSE),
-    /** libvirt has forgotten why. A guest that a person may have stopped is never restarted. */
-    UNKNOWN(End.ON_PURPOSE),
+    MIGRATED(End.MIGRATED),
+    /** Neither libvirt nor the guest's log says why. */
+    UNKNOWN(End.UNKNOWN),
     CRASHED(End.CRASHED),
     HOST_SHUTDOWN(End.HOST_SHUTDOWN),
     /** This host has stopped the guest, because it lost the lease store. */
@@ -106,24 +115,37 @@ public record GuestNote(
 
   /** Returns this note with another {@link #ending}. */
   public GuestNote withEnding(Optional<Ending> next) {
-    return new GuestNote(next, outage, restart, autostart, copy);
+    return new GuestNote(next, outage, restart, autostart, rescue, copy);
   }
 
   /** Returns this note with another {@link #outage}. */
   public GuestNote withOutage(Optional<Outage> next) {
-    return new GuestNote(ending, next, restart, autostart, copy);
+    return new GuestNote(ending, next, restart, autostart, rescue, copy);
   }
 
   GuestNote withRestart(Optional<GuestRecord> next) {
-    return new GuestNote(ending, outage, next, autostart, copy);
+    return new GuestNote(ending, outage, next, autostart, rescue, copy);
   }
 
   GuestNote withAutostart(Optional<Autostart> next) {
-    return new GuestNote(ending, outage, restart, next, copy);
+    return new GuestNote(ending, outage, restart, next, rescue, copy);
+  }
+
+  GuestNote withRescue(Optional<RunId> next) {
+    return new GuestNote(ending, outage, restart, autostart, next, copy);
+  }
+
+  boolean isRescue(RunId process) {
+    return rescue.filter(process::matches).isPresent();
+  }
+
+  /** Returns this note for a process that runs, so that no later failed start counts as its own. */
+  GuestNote started(RunId process) {
+    return isRescue(process) ? withRescue(Optional.empty()) : this;
   }
 
   GuestNote withCopy(Optional<Integer> next) {
-    return new GuestNote(ending, outage, restart, autostart, next);
+    return new GuestNote(ending, outage, restart, autostart, rescue, next);
   }
 
   /** Returns this note for a guest that runs again, so that this host owes it no start. */

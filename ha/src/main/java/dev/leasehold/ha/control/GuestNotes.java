@@ -115,6 +115,8 @@ public record GuestNotes(Records lasting, Records untilBoot) {
                     .put("autostart", it.name())
                     .put("once", it.isOnce())
                     .put("leases", it.needsLeases()));
+    note.rescue()
+        .ifPresent(it -> fields.put("rescue", it.pid()).put("rescue_start", it.startTicks()));
     note.copy().ifPresent(it -> fields.put("copy", it));
     return fields;
   }
@@ -150,6 +152,14 @@ public record GuestNotes(Records lasting, Records untilBoot) {
                       fields.text("autostart"),
                       fields.get("once", Boolean::parseBoolean),
                       fields.get("leases", Boolean::parseBoolean))));
+    }
+    if (fields.find("rescue").isPresent()) {
+      note =
+          note.withRescue(
+              Optional.of(
+                  new RunId(
+                      fields.get("rescue", Integer::parseInt),
+                      fields.get("rescue_start", Long::parseLong))));
     }
     return note.withCopy(fields.find("copy", Integer::parseInt));
   }

@@ -22,7 +22,8 @@ public enum GuestReason {
   END_UNRECORDED("its QEMU has exited, and the cause is not recorded yet"),
   /** Like {@link #END_UNRECORDED}, for a guest that has crashed, or may have. */
   CRASH_UNRECORDED("its QEMU has exited, and the cause is not recorded yet"),
-  DISKS_RELEASED("it has released its disks, or has run since without a record"),
+  RUNS_UNRECORDED("it has a new process, which its host has not recorded"),
+  MIGRATION_UNRECORDED("it has left its host by a migration, and no host has recorded it since"),
   AUTOSTART_DUE("its autostart has yet to start it"),
 
   // ---- guests that are lost, or may be, and are not restarted ----
@@ -33,6 +34,12 @@ public enum GuestReason {
   CRASHED_WITHOUT_HA("its QEMU has crashed%s; %s"),
   /** The details are those of {@link #CRASHED_WITHOUT_HA}. */
   LOST_WITHOUT_HA("it was lost with its host%s; %s"),
+  /** The details are those of {@link #CRASHED_WITHOUT_HA}. */
+  ENDED_WITHOUT_HA("it has ended for an unknown cause%s; %s"),
+  /** The details are those of {@link #DISKS_USED}. */
+  CAUSE_UNKNOWN(
+      "it has ended, and nothing shows whether somebody has stopped it, so it is not restarted. To"
+          + " leave it down, run: leasehold ha %s off. Otherwise %s"),
 
   // ---- lost guests that wait for their restart ----
 
@@ -69,8 +76,8 @@ public enum GuestReason {
 
   /** The details are those of {@link #DISKS_USED}. */
   LOST_UNRECORDED(
-      "it was migrating to another host or starting there, and has ended before that host had"
-          + " recorded it. To leave it down, run: leasehold ha %s off. Otherwise power off"
+      "it has migrated to another host or was started there, and has ended although that host"
+          + " had not recorded it. To leave it down, run: leasehold ha %s off. Otherwise power off"
           + " each dead host that has no watchdog; %s"),
   BOUND("it has %s, which stays with host %s; bring that host back"),
   NOT_FENCED("host %s has no watchdog. Once its power is off, run: leasehold fenced %s"),

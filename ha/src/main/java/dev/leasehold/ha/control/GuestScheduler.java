@@ -14,6 +14,7 @@ import dev.leasehold.ha.record.Policy;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -183,6 +184,17 @@ public final class GuestScheduler {
     }
     if ((ports.records().isPresent() || isAnyWaiting) && cluster.read(isUrgent)) {
       wakeSignal.raise();
+      if (ports.records().isPresent()) {
+        tidy();
+      }
+    }
+  }
+
+  private void tidy() {
+    try {
+      ports.store().tidy(ports.settings().machine());
+    } catch (IOException e) {
+      ports.daemon().log(System.Logger.Level.DEBUG, "old records are kept: " + Reason.of(e));
     }
   }
 

@@ -22,7 +22,11 @@ final class HeldFirmware {
   private final Ports ports;
   private Optional<Held> held = Optional.empty();
 
-  private record Held(RunId run, LocalDefinitions.OpenFirmware files) {}
+  /**
+   * @param predecessor the guest's record, if the process has not been able to replace it
+   */
+  private record Held(
+      RunId run, LocalDefinitions.OpenFirmware files, Optional<GuestRecord> predecessor) {}
 
   HeldFirmware(Ports ports) {
     this.ports = ports;
@@ -34,18 +38,24 @@ final class HeldFirmware {
    */
   synchronized void hold(RunId run, LocalDefinitions.OpenFirmware files) {
     held.ifPresent(it -> it.files().close());
-    held = Optional.of(new Held(run, files));
+    held = Optional.of(new Held(run, files, Optional.empty()));
   }
 
   /**
    * Like {@link #hold}, but closes the given files instead if those of an earlier process are still
    * held.
+   *
+   * @param stored the record that the process has failed to replace
    */
-  synchronized void holdUnlessBusy(RunId run, LocalDefinitions.OpenFirmware files) {
+  synchronized void holdUnlessBusy(
+      RunId run, LocalDefinitions.OpenFirmware files, Optional<GuestRecord> stored) {
     if (held.filter(it -> !it.run().equals(run)).isPresent()) {
       files.close();
     } else {
       hold(run, files);
+      held =
+          Optional.of(
+              new Held(run, files, stored.filter(it -> !it.isOf(ports.settings().machine(), run))));
     }
   }
 
@@ -71,11 +81,17 @@ final class HeldFirmware {
    */
   synchronized void releaseUnlessNeeded(UUID guest, Optional<GuestRecord> record) {
     if (held.isPresent()
-        && record.filter(this::isAwaitedBy).isEmpty()
+        && record.filter(it -> isAwaitedBy(it) || mayBeReplacedByArrival(it)).isEmpty()
         && !ports.processes().isAlive(guest, held.get().run().pid())) {
       held.get().files().close();
       held = Optional.empty();
     }
+  }
+
+  /** Whether the held process may be an {@link UnrecordedArrival} that has yet to be recorded. */
+  private boolean mayBeReplacedByArrival(GuestRecord record) {
+    return record.run().end() != GuestRecord.End.ON_PURPOSE
+        && held.flatMap(Held::predecessor).filter(record::isSameRun).isPresent();
   }
 
   /**
@@ -90,6 +106,7 @@ final class HeldFirmware {
     FirmwareVersion version = record.firmware().get();
     return version.isOf(machine, held.get().run())
         ? !version.isFinal()
-        : record.isOf(machine, held.get().run()) && !version.since().isAfter(record.run().noted());
+        : record.isOf(machine, held.get().run())
+            && (record.run().isArrival() || !version.since().isAfter(record.run().noted()));
   }
 }

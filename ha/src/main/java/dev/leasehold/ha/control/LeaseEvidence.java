@@ -33,7 +33,7 @@ import java.util.stream.Stream;
  * a backup, or to a start of this very guest whose CPUs have never run.
  *
  * <p>A lease that is free in the recorded version needs an explanation. Unless the record has one,
- * such as a crash or a failed restart, the guest was stopped on purpose.
+ * such as a crash or a failed restart, a person may have stopped the guest.
  *
  * <p>In a migration the recorded run shares its leases, which counts as having them. The share of
  * the destination does not raise the version, so any other host's ballot after that offer means
@@ -45,8 +45,8 @@ import java.util.stream.Stream;
  * @param isStillHeld whether the recorded run holds one of its leases
  * @param wasUsedElsewhere whether a lease was last held by a host other than the recorded one and
  *     this one. The guest may have run there under another UUID, or without a record
- * @param isSettled whether a person is known to have stopped or started the guest: the recorded run
- *     has released its leases without another explanation, or a later process of the guest has run
+ * @param hasEndedUnrecorded whether the recorded run has released its leases without an
+ *     explanation, or a later process of the guest has run
  * @param liveSuccessors the successors that are not known to be dead
  * @param isLostUnrecorded whether the guest may have been lost on a host that had not recorded it
  */
@@ -55,7 +55,7 @@ public record LeaseEvidence(
     boolean inUse,
     boolean isStillHeld,
     boolean wasUsedElsewhere,
-    boolean isSettled,
+    boolean hasEndedUnrecorded,
     List<Member> liveSuccessors,
     boolean isLostUnrecorded) {
   /** The evidence of a guest whose leases were not read. */
@@ -91,6 +91,17 @@ public record LeaseEvidence(
 
     private Stream<HolderNote> laterNotes(Member host, RecordedLease lease) {
       return notes.stream().filter(it -> isOf(host, it) && it.lver() > lease.lver());
+    }
+
+    /** Whether the recorded run has the recorded version of a lease, or a share of it. */
+    private boolean isHeld(GuestRecord record, RecordedLease lease) {
+      Member recorded = record.run().member();
+      LeaseVersion newest = state.newest();
+      boolean isOwner = newest.owner().equals(recorded);
+      return newest.lver() == lease.lver()
+          && (state.sharers().contains(recorded)
+              ? isOwner || record.run().isArrival()
+              : isOwner && !newest.free());
     }
 
     /** Whether a host shares the lease, or has shared it for this guest before a conversion. */
@@ -189,8 +200,16 @@ public record LeaseEvidence(
   static LeaseEvidence of(
       GuestRecord record, MembershipView hosts, Map<RecordedLease, Reading> states) {
     End end = record.run().end();
-    boolean isExplained = record.tried() || end.isUnintended() || end == End.STORE_LOST;
     Member recorded = record.run().member();
+    boolean isArrival = record.run().isArrival();
+    // The destination of a migration may have died when it had got only some of its leases.
+    boolean isExplained =
+        record.tried()
+            || (end.isUnintended() && end != End.UNKNOWN)
+            || end == End.STORE_LOST
+            || (isArrival
+                && states.entrySet().stream()
+                    .anyMatch(it -> it.getValue().isHeld(record, it.getKey())));
     List<Member> successors = new ArrayList<>();
     List<RecordedLease> untouched = new ArrayList<>();
     boolean isAnyHeld = false;
@@ -211,24 +230,21 @@ public record LeaseEvidence(
           reading.mayBeHandedOver(record, lease)
               || later.stream().anyMatch(host -> reading.isDestination(host, record, lease));
       isAnyHandedOver |= reading.mayBeHandedOver(record, lease);
-      boolean isHeld =
-          !isHandedOver
-              && newest.owner().equals(recorded)
-              && newest.lver() == lease.lver()
-              && (!newest.free() || state.sharers().contains(recorded));
+      boolean isHeld = !isHandedOver && reading.isHeld(record, lease);
       isAnyHeld |= isHeld;
       boolean mayBeHeld = !newest.free() && !hosts.liveness(newest.owner()).isGone();
       long lastHost = state.leader().owner().hostId();
       wasUsedElsewhere |=
           isHandedOver
               || (use != LaterUse.HARMLESS
+                  && !(isArrival && newest.lver() == lease.lver())
                   && lastHost != recorded.hostId()
                   && hosts.me().hostId() != lastHost);
       // A lease file that was removed and created again starts at version 1. So the same version
       // stands for the recorded run only if the lease also has the recorded owner.
       boolean isRecordedVersion =
           newest.lver() == lease.lver()
-              && (record.tried() || newest.owner().equals(record.run().member()));
+              && (record.tried() || isArrival || newest.owner().equals(recorded));
       boolean isNext = newest.lver() == lease.lver() + 1;
       boolean isStarters = isNext && record.starter().equals(Optional.of(newest.owner()));
       // The write of a ballot can land after its host has recorded that the restart failed.

@@ -11,6 +11,8 @@ import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -143,6 +145,16 @@ public record Ports(
   /** Returns the exclusive leases that a process holds now. */
   List<RecordedLease> leasesOf(int pid) {
     return RecordedLeases.heldBy(pid, cluster.ownLeases());
+  }
+
+  /** Logs an unexpected exception with its trace, in one line so that no log can split it. */
+  void reportBug(String where, RuntimeException bug) {
+    StringWriter trace = new StringWriter();
+    bug.printStackTrace(new PrintWriter(trace));
+    daemon.log(
+        System.Logger.Level.ERROR,
+        "internal error in %s; please report it with this trace: %s"
+            .formatted(where, trace.toString().strip().replaceAll("\\s+", " ")));
   }
 
   void warn(String line) {

@@ -36,6 +36,14 @@ public final class RecordedLeases {
         && (guest.run().end().isUnintended() || liveness(guest, hosts).isGone());
   }
 
+  /** Whether a run has lost its leases, but neither a watchdog nor a person has seen to its end. */
+  static boolean mayStillRun(GuestRecord guest, Liveness liveness) {
+    return guest.run().end() == End.NONE
+        && !guest.run().watchdog()
+        && !guest.tried()
+        && (liveness == Liveness.DEAD || liveness == Liveness.REPLACED);
+  }
+
   /**
    * Whether the recorded run of a guest may still write under the lease with this name.
    *

@@ -2,10 +2,11 @@
 package dev.leasehold.ha.control;
 
 import static dev.leasehold.ha.control.GuestReason.BOUND;
+import static dev.leasehold.ha.control.GuestReason.CAUSE_UNKNOWN;
 import static dev.leasehold.ha.control.GuestReason.DISKS_CHANGING;
-import static dev.leasehold.ha.control.GuestReason.DISKS_RELEASED;
 import static dev.leasehold.ha.control.GuestReason.DISKS_USED;
 import static dev.leasehold.ha.control.GuestReason.EARLIER_GROUP;
+import static dev.leasehold.ha.control.GuestReason.END_UNRECORDED;
 import static dev.leasehold.ha.control.GuestReason.EXAMINING;
 import static dev.leasehold.ha.control.GuestReason.FAILOVER_PAUSED;
 import static dev.leasehold.ha.control.GuestReason.FIRMWARE_UNSAVED;
@@ -18,20 +19,23 @@ import static dev.leasehold.ha.control.GuestReason.LEAVES_THIS_HOST;
 import static dev.leasehold.ha.control.GuestReason.LEFT_TO_HOST;
 import static dev.leasehold.ha.control.GuestReason.LEFT_TO_OTHERS;
 import static dev.leasehold.ha.control.GuestReason.LOST_UNRECORDED;
+import static dev.leasehold.ha.control.GuestReason.MIGRATION_UNRECORDED;
 import static dev.leasehold.ha.control.GuestReason.NOT_FENCED;
 import static dev.leasehold.ha.control.GuestReason.NO_ROOM;
 import static dev.leasehold.ha.control.GuestReason.OVERDUE;
 import static dev.leasehold.ha.control.GuestReason.QUEUED;
 import static dev.leasehold.ha.control.GuestReason.RECORD_UNFIT;
 import static dev.leasehold.ha.control.GuestReason.REPLACED_NOT_FENCED;
+import static dev.leasehold.ha.control.GuestReason.RUNS_UNRECORDED;
 import static dev.leasehold.ha.control.GuestReason.STARTING;
 import static dev.leasehold.ha.control.GuestReason.START_FAILED;
 import static dev.leasehold.ha.control.GuestReason.STORE_AWAY;
 import static dev.leasehold.ha.control.GuestReason.TOO_OFTEN;
 import static dev.leasehold.ha.control.GuestReason.UNREADABLE;
+import static dev.leasehold.ha.control.GuestState.ACTIVE;
 import static dev.leasehold.ha.control.GuestState.FAILED;
 import static dev.leasehold.ha.control.GuestState.FAILING_OVER;
-import static dev.leasehold.ha.control.GuestState.STOPPED;
+import static dev.leasehold.ha.control.GuestState.UNKNOWN;
 import static dev.leasehold.ha.control.GuestState.WAITING_FOR_FENCING;
 import static dev.leasehold.ha.control.GuestState.WAITING_FOR_HOST;
 
@@ -112,9 +116,8 @@ final class RestartRules {
     if (found.fault().isPresent()) {
       return again(found, blocked(UNREADABLE, found.fault().get()));
     }
-    if (found.leases().isSettled()) {
-      return Decision.of(STOPPED, DISKS_RELEASED)
-          .withAction(found.leases().isOutdated(hosts()) ? Action.EXAMINE : Action.NONE);
+    if (found.arrived().isPresent() || found.leases().hasEndedUnrecorded()) {
+      return inDoubt(found);
     }
     if (found.policies().isHaOff(record) || found.isTakenInHand() || isSuspendedHere()) {
       return unexamined().withAction(Action.CANCEL_FAILOVER);
@@ -129,10 +132,61 @@ final class RestartRules {
         .orElseGet(() -> inTurn(found, Action.RESTART));
   }
 
+  /** Decides about a guest whose recorded run has migrated, or has ended for an unknown cause. */
+  static Decision inDoubt(GuestView view, GuestRecord record) {
+    RestartRules rules = new RestartRules(view, record);
+    Optional<Examination> examined = view.examinationOf(Optional.of(record));
+    if (examined.isEmpty()) {
+      return rules.asBefore().withAction(Action.EXAMINE);
+    }
+    Examination found = examined.get();
+    return found.fault().isPresent() && record.wantsFailover()
+        ? rules.again(found, rules.blocked(UNREADABLE, found.fault().get()))
+        : rules.inDoubt(found);
+  }
+
+  /**
+   * Decides about a guest whose recorded run is over, and of which no record says whether it should
+   * run. It is never restarted by this record, and never counts as stopped.
+   */
+  private Decision inDoubt(Examination found) {
+    LeaseEvidence leases = found.leases();
+    if (found.arrived().isPresent()) {
+      return found.isStale(host)
+          ? asBefore().withAction(Action.EXAMINE)
+          : asBefore().withAction(Action.RECORD_ARRIVAL);
+    }
+    if (!leases.liveSuccessors().isEmpty()
+        || (leases.hasEndedUnrecorded() && leases.inUse() && record.run().end() == End.NONE)) {
+      return again(found, Decision.of(ACTIVE, RUNS_UNRECORDED));
+    }
+    if (!record.wantsFailover()) {
+      return again(found, Decision.of(UNKNOWN, MIGRATION_UNRECORDED));
+    }
+    if (found.policies().isHaOff(record) || found.isTakenInHand()) {
+      return asBefore().withAction(Action.CANCEL_FAILOVER);
+    }
+    // Another host may still know the cause, and gets a moment to record it.
+    Downtime next =
+        downtime.blockedAt(
+            host.nanos(), record.run().end() == End.UNKNOWN ? Duration.ZERO : REPORT_DELAY);
+    String name = ShellWord.of(record.guest().name());
+    return again(
+        found,
+        Decision.of(
+                next.isDown() ? FAILED : UNKNOWN, CAUSE_UNKNOWN, name, StartAdvice.afterEnd(record))
+            .during(next));
+  }
+
+  /** Returns the last decision, for the moment until the record or its leases say more. */
+  private Decision asBefore() {
+    return view.progress().last().orElse(Decision.of(UNKNOWN, END_UNRECORDED));
+  }
+
   /**
    * Decides about a guest whose recorded run has ended on purpose. That is also how the source of a
-   * migration ends, and the destination may die before it has written its own record. So the leases
-   * are read once, and again if a host that had them then has died. The guest is never restarted.
+   * migration to a host without records ends, and that host may die. So the leases are read once,
+   * and again if a host that had them then has died. The guest is never restarted.
    *
    * @param stopped the decision if nothing is wrong
    */
@@ -263,9 +317,9 @@ final class RestartRules {
   /** Returns the examination of the record, unless it is older than the loss. */
   private Optional<Examination> examination() {
     Optional<Decision> last = view.progress().last();
-    boolean isSettled = last.filter(it -> it.reason() == DISKS_RELEASED).isPresent();
+    boolean isActive = last.filter(it -> it.reason() == RUNS_UNRECORDED).isPresent();
     return view.examinationOf(Optional.of(record))
-        .filter(it -> isSettled || it.at() - downtime.since() >= 0);
+        .filter(it -> isActive || it.at() - downtime.since() >= 0);
   }
 
   /**

@@ -14,7 +14,6 @@ import dev.leasehold.ha.record.GuestRecord.Traits;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.PathLinks;
-import dev.leasehold.ha.record.RunId;
 import dev.leasehold.ha.record.UnfitReason;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.client.Halt;
@@ -39,6 +38,9 @@ final class RunRecorder {
   /** How often a write that has failed is tried again while nothing changes. */
   private static final Duration RETRY_DELAY = Duration.ofSeconds(20);
 
+  /** How often an update begins anew because another host has changed the record meanwhile. */
+  private static final int MAX_UPDATES = 5;
+
   private final Ports ports;
   private final GuestLedger ledger;
   private final ClusterReader cluster;
@@ -51,7 +53,6 @@ final class RunRecorder {
   private volatile Optional<Packing> packing = Optional.empty();
   private volatile Optional<Compared> compared = Optional.empty();
   private volatile Optional<RecordProblem> fault = Optional.empty();
-  private volatile Optional<RunId> rescue = Optional.empty();
 
   /** A process whose start this daemon has checked, and the symbolic links that it started with. */
   private record CheckedStart(int pid, List<PathLinks> links) {}
@@ -116,25 +117,6 @@ final class RunRecorder {
     return checkedStart.filter(it -> it.pid() == pid).isPresent();
   }
 
-  /**
-   * Whether a process is the start of a lost guest, and has replaced that guest's record, but was
-   * not seen to run. If that start fails, the guest is still to be restarted. That includes this
-   * daemon's own restarts, because {@link Starter} cannot put the record back once it has given a
-   * start up, or while the storage fails.
-   */
-  boolean isRescue(RunId process) {
-    return rescue.filter(process::matches).isPresent();
-  }
-
-  /**
-   * Notes that a process was seen to run, so that a later failed start is not taken for its own.
-   */
-  void hasStarted(RunId process) {
-    if (isRescue(process)) {
-      rescue = Optional.empty();
-    }
-  }
-
   /** Returns the last record that this daemon has written of any process of the guest. */
   Optional<GuestRecord> written() {
     return written;
@@ -196,6 +178,9 @@ final class RunRecorder {
       isStale = isStale && (held.isEmpty() || !withdraw(guest));
       record = ledger.record();
     } catch (IOException | RuntimeException e) {
+      if (e instanceof RuntimeException bug) {
+        ports.reportBug("the record of guest " + guest.name(), bug);
+      }
       fail(guest, e);
       record = ledger.record();
     }
@@ -210,13 +195,22 @@ final class RunRecorder {
   Optional<GuestRecord> keep(Guest guest, Optional<String> newDisk) throws IOException {
     return ledger.exclusively(
         () -> {
-          Optional<GuestRecord> stored = ledger.read();
-          Optional<GuestProcess> process = ports.processes().find(guest);
-          Optional<Member> me = ports.cluster().member();
-          if (process.isEmpty() || me.isEmpty() || isCopy(guest, process.get(), stored)) {
-            return stored;
+          for (int updates = 0; updates < MAX_UPDATES; updates++) {
+            // The record is read before the leases are checked. A process that has lost them thus
+            // cannot build on its successor's record, and never gets a higher epoch than that.
+            Optional<GuestRecord> stored = ledger.read();
+            Optional<GuestProcess> process = ports.processes().find(guest);
+            Optional<Member> me = ports.cluster().member();
+            if (process.isEmpty() || me.isEmpty() || isCopy(guest, process.get(), stored)) {
+              return stored;
+            }
+            Update update = new Update(guest, process.get(), me.get(), stored, newDisk);
+            Optional<GuestRecord> after = update.make();
+            if (!update.isOvertaken) {
+              return after;
+            }
           }
-          return new Update(guest, process.get(), me.get(), stored, newDisk).make();
+          throw new IOException("somebody else changes its record all the time");
         });
   }
 
@@ -284,6 +278,9 @@ final class RunRecorder {
     private final boolean hasAllLeases;
     private final Instant now = ports.clock().wallTime();
 
+    /** Whether nothing was written, because another host has changed the record meanwhile. */
+    private boolean isOvertaken;
+
     Update(
         Guest guest,
         GuestProcess process,
@@ -296,7 +293,9 @@ final class RunRecorder {
       this.stored = stored;
       this.newDisk = newDisk;
       this.before = stored.or(() -> written(guest.pid()));
-      this.own = before.filter(it -> it.isOf(ports.settings().machine(), process.id()));
+      this.own =
+          before.filter(
+              it -> it.isOf(ports.settings().machine(), process.id()) && !it.run().isArrival());
       this.leases = process.neededForRestart(ports.leasesOf(guest.pid()));
       this.hasAllLeases =
           !leases.isEmpty()
@@ -319,10 +318,13 @@ final class RunRecorder {
       if (mayRunElsewhere || (before.isEmpty() && process.isHelper())) {
         return stored;
       }
-      if (!process.isStarting() || process.migrates()) {
-        rescue = Optional.empty();
-      } else if (own.isEmpty() && stored.filter(this::isSurelyLost).isPresent()) {
-        rescue = Optional.of(process.id());
+      if (!process.isStarting() && !process.migrates()) {
+        ledger.change(it -> it.started(process.id()));
+      } else if (process.isStarting()
+          && own.isEmpty()
+          && stored.filter(this::isSurelyLost).isPresent()) {
+        // Starter cannot put the record back once it has given a start up, or if the storage fails.
+        ledger.change(it -> it.withRescue(Optional.of(process.id())));
       }
       Home home = home();
       Traits traits = describe();
@@ -366,10 +368,7 @@ final class RunRecorder {
           .filter(run -> run.machine().equals(ports.settings().machine()));
     }
 
-    /**
-     * Returns the guest's home. It is decided once for each process, even if a late write replaces
-     * its record.
-     */
+    /** Returns the guest's home, which is decided once for each process. */
     private Home home() throws IOException {
       Optional<GuestRecord> decided =
           own.or(() -> written.filter(it -> it.isOf(ports.settings().machine(), process.id())));
@@ -472,7 +471,7 @@ final class RunRecorder {
      * Writes the record, unless the storage has it already. The files are packed only if that is
      * needed, because a start calls this once for each disk.
      *
-     * @return empty if nothing is written, because the process has exited meanwhile
+     * @return empty if nothing is written, because the process has exited or the record has changed
      */
     private Optional<Packing> storeIfChanged(Function<Packing, GuestRecord> recordOf)
         throws IOException {
@@ -531,7 +530,10 @@ final class RunRecorder {
             // The new record makes the end of the guest's earlier process obsolete.
             ledger.change(it -> it.withEnding(Optional.empty()));
           }
-          ledger.write(record, files.archive());
+          isOvertaken = !ledger.recordRun(stored, record, files.archive());
+          if (isOvertaken) {
+            return Optional.empty();
+          }
         }
         // This closes the firmware files of the guest's previous process, so it comes after the
         // write.
@@ -541,7 +543,7 @@ final class RunRecorder {
         packing = Optional.of(next);
         return packing;
       } finally {
-        opened.ifPresent(it -> heldFirmware.holdUnlessBusy(process.id(), it));
+        opened.ifPresent(it -> heldFirmware.holdUnlessBusy(process.id(), it, stored));
         pause.packed(begunAt, ports.nanos());
       }
     }

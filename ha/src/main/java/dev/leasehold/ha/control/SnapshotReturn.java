@@ -111,7 +111,9 @@ final class SnapshotReturn {
     // The new digest makes the recorder of a running guest read libvirt's list again.
     GuestRecord.Traits next =
         guest.packed(guest.wanted(), Optional.empty(), Optional.empty(), archive.digest());
-    ledger.write(kept.get().record().with(next), archive);
+    if (!ledger.amend(kept.get().record(), kept.get().record().with(next), archive)) {
+      return false;
+    }
     ledger.noteParking(archive);
     return true;
   }

@@ -4,7 +4,6 @@ package dev.leasehold.ha.control;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestRecord;
-import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.Run;
 import dev.leasehold.ondisk.ShellWord;
 
@@ -28,12 +27,12 @@ public final class StartAdvice {
    */
   static String of(GuestRecord record, Liveness liveness) {
     Run run = record.run();
-    boolean mayStillRun = run.end() == End.NONE && !run.watchdog() && !record.tried();
+    boolean mayStillRun = RecordedLeases.mayStillRun(record, liveness);
     if (mayStillRun && liveness == Liveness.DEAD) {
       return "host %s has no watchdog, so the guest may still run there. Once its power is off, run: leasehold fenced %s"
           .formatted(run.host(), RestartRules.hostOperand(record));
     }
-    if (mayStillRun && liveness == Liveness.REPLACED) {
+    if (mayStillRun) {
       return "host %s has no watchdog, so the guest may still run there; if that host is off, or has booted since, %s"
           .formatted(run.host(), afterEnd(record));
     }

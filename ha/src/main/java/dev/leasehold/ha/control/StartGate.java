@@ -10,6 +10,8 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.PathLinks;
+import dev.leasehold.ha.record.RunId;
+import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.ShellWord;
@@ -92,6 +94,45 @@ public final class StartGate {
   public void arrives(Guest guest) {
     controller.expectArrival(guest);
     ports.definitions().forgetFirmwareChoice(guest.uuid());
+  }
+
+  /**
+   * Announces the destination of a migration in the lease store, before its QEMU is executed. If it
+   * ends before it has recorded the guest, every host then knows that the guest should run.
+   */
+  public void beforeArrival(Guest guest) throws LeaseFailure {
+    RunId process = ports.processes().idOf(guest);
+    ledger.change(it -> it.withRescue(Optional.of(process)));
+    Instant now = ports.clock().wallTime();
+    try {
+      Member me =
+          ports.cluster().member().orElseThrow(() -> new IOException("this host has not joined"));
+      ports
+          .store()
+          .announceArrival(
+              guest.uuid(),
+              new GuestRecord.Run(
+                  ports.settings().machine(),
+                  ports.settings().name(),
+                  me,
+                  ports.daemon().hasWatchdog(),
+                  ports.daemon().fireTimeout(),
+                  process,
+                  now,
+                  now,
+                  false,
+                  GuestRecord.End.NONE,
+                  Optional.empty(),
+                  true));
+    } catch (ClusterKeyException e) {
+      // This host keeps no records, and its status says so.
+    } catch (IOException e) {
+      if (ledger.record().filter(GuestRecord::wantsFailover).isPresent()) {
+        throw LeaseFailure.unavailable(
+            "the migration of guest %s cannot be recorded for the other hosts in %s: %s; check the storage"
+                .formatted(guest.name(), ports.settings().store(), Reason.of(e)));
+      }
+    }
   }
 
   /**
@@ -421,6 +462,7 @@ public final class StartGate {
     return now.isOf(begun.run().machine(), begun.run().id())
         && end != begun.run().end()
         && (end == GuestRecord.End.ON_PURPOSE
+            || end == GuestRecord.End.UNKNOWN
             || !now.firmwareVersion().written().equals(begun.firmwareVersion().written()));
   }
 

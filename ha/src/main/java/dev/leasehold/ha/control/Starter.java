@@ -195,7 +195,9 @@ final class Starter {
 
   private GuestStarts.Origin originOf(GuestRecord lost, Member me) {
     String machine = ports.settings().machine();
+    // The destination of a migration may have ended before libvirt had defined the guest there.
     if (!ports.settings().isHostOf(lost, me)
+        || lost.run().isArrival()
         || lost.leftovers().wasRemoved(machine, definitionOf(lost))) {
       return GuestStarts.Origin.OTHER_HOST;
     }
@@ -252,21 +254,19 @@ final class Starter {
     boolean _ =
         ledger.exclusively(
             () -> {
-              boolean isReplaced =
-                  !ports.processes().hasProcess(begun.uuid(), begun.guest().name())
-                      && ledger
-                          .read()
-                          .filter(
-                              now ->
-                                  !now.tried()
-                                      && !now.isForgotten()
-                                      && begun.starter().equals(Optional.of(now.run().member())))
-                          .filter(now -> RecordedLeases.follow(begun, now.leases()))
-                          .isPresent();
-              if (isReplaced) {
-                ledger.write(begun, lost.archive());
+              if (ports.processes().hasProcess(begun.uuid(), begun.guest().name())) {
+                return false;
               }
-              return isReplaced;
+              Optional<GuestRecord> ofStart =
+                  ledger
+                      .read()
+                      .filter(
+                          now ->
+                              !now.tried()
+                                  && !now.isForgotten()
+                                  && begun.starter().equals(Optional.of(now.run().member())))
+                      .filter(now -> RecordedLeases.follow(begun, now.leases()));
+              return ofStart.isPresent() && ledger.amend(ofStart.get(), begun, lost.archive());
             });
   }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
-import dev.leasehold.cluster.LeaseVersion.WithBallot;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
@@ -13,7 +12,6 @@ import dev.leasehold.ha.record.GuestRecord.Run;
 import dev.leasehold.ha.record.GuestRecord.Traits;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.RunId;
-import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.domain.Hardware;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.storage.Reason;
@@ -36,17 +34,8 @@ import java.util.UUID;
  * time may call it.
  */
 final class StopRecorder {
-  /**
-   * For so long a host may read a record that another host has replaced. GlusterFS caches names and
-   * small files for a second.
-   */
-  private static final Duration CACHED_RECORD = Duration.ofSeconds(2);
-
-  /**
-   * On slow storage, the destination of a migration gets the time of so many reads and writes to
-   * take the leases over and to write its record.
-   */
-  private static final int ARRIVAL_TRANSFERS = 100;
+  /** GlusterFS caches names for a second. */
+  private static final Duration CACHED_LISTING = Duration.ofSeconds(2);
 
   private final Ports ports;
   private final GuestLedger ledger;
@@ -56,6 +45,11 @@ final class StopRecorder {
 
   private Optional<Compared> compared = Optional.empty();
   private Optional<RunId> warnedOfRun = Optional.empty();
+
+  /** The process that has migrated, although no destination was found to be announced. */
+  private Optional<RunId> unannounced = Optional.empty();
+
+  private long secondLookAt;
 
   /** The facts that decide whether the guest's record is updated, except its firmware files. */
   record Inputs(
@@ -138,6 +132,7 @@ final class StopRecorder {
     return isOwnRun(record)
         && isOver(record)
         && !record.wantsFailover()
+        && record.run().end() != End.MIGRATED
         && ports.definitions().find(ledger.uuid(), record.guest().name()).isPresent()
         && hosts.isPresent()
         && !LeaseEvidence.read(record, hosts.get(), ports.cluster()).inUse();
@@ -220,12 +215,19 @@ final class StopRecorder {
       return false;
     }
     ledger.noteParking(stored.get().archive());
-    Optional<GuestNote.Ending> ofRun =
-        ending.filter(
-            it ->
-                known.isOf(ports.settings().machine(), it.run()) && known.run().end() == End.NONE);
-    if (ofRun.isPresent() && mayHaveNewerRecord(known, ofRun.get())) {
-      return false;
+    Optional<GuestNote.Ending> ofRun = ending.filter(it -> isNews(it, known));
+    if (ofRun.filter(it -> it.cause() == GuestNote.Cause.MIGRATED).isPresent()
+        && ports.store().arrivals(known.uuid()).isEmpty()) {
+      // A person has sent the guest to a host that is not going to record it. A cache may hide an
+      // announcement for a moment, so only the second look counts.
+      if (!unannounced.equals(ofRun.map(GuestNote.Ending::run))) {
+        unannounced = ofRun.map(GuestNote.Ending::run);
+        secondLookAt = ports.nanos() + CACHED_LISTING.toNanos();
+      }
+      if (ports.nanos() - secondLookAt < 0) {
+        return false;
+      }
+      ofRun = ofRun.map(it -> it.because(GuestNote.Cause.ON_PURPOSE));
     }
     RecordWithArchive next =
         new RecordWithArchive(
@@ -243,25 +245,12 @@ final class StopRecorder {
         return false;
       }
     }
-    if (defined.isPresent() && ending.isPresent() && hasArrivedUnrecorded(known, ending.get())) {
-      next =
-          new RecordWithArchive(
-              next.record()
-                  .fetchedBy(
-                      ports.settings().machine(),
-                      ports.settings().name(),
-                      defined.get(),
-                      cluster.homeAfter(known, false)),
-              next.archive());
-    }
     next = withDefinition(next, defined);
     if (!next.record().equals(known)
         || next.archive().digest() != stored.get().archive().digest()) {
-      // Packing takes time, in which the guest's next host may have written its record.
-      if (!ledger.read().equals(Optional.of(known))) {
+      if (!ledger.amend(known, next.record(), next.archive())) {
         return false;
       }
-      ledger.write(next.record(), next.archive());
       ofRun.ifPresent(it -> report(known, it.cause()));
     }
     boolean isEndingUnchanged = ledger.note().ending().equals(ending);
@@ -274,62 +263,13 @@ final class StopRecorder {
 
   // ---- the end ----
 
-  /**
-   * Whether a guest only seems deleted: it has migrated to this host, and has ended here before its
-   * arrival was recorded.
-   */
-  private boolean hasArrivedUnrecorded(GuestRecord record, GuestNote.Ending ending)
-      throws IOException {
-    return record.isDeleted()
-        && !isOwnRun(record)
-        && ledger
-            .lastWriter(record.leases())
-            .filter(
-                it ->
-                    ending.run().isWriter(ports.settings().name(), it)
-                        && it.since().isAfter(record.run().noted()))
-            .isPresent();
-  }
-
-  /**
-   * Whether the guest has just migrated, so that its new host may be writing a record, or may have
-   * written a record that this host does not see yet. Recording the end would replace that record,
-   * and the guest would count as stopped on purpose: it would not fail over. The lease tells,
-   * because no cache has it.
-   */
-  private boolean mayHaveNewerRecord(GuestRecord record, GuestNote.Ending ending) {
-    Instant now = ports.clock().wallTime();
-    Duration limit = ports.cluster().extended(CACHED_RECORD, ARRIVAL_TRANSFERS);
-    Duration age = ending.at().map(at -> Duration.between(at, now).abs()).orElse(limit);
-    if (age.compareTo(limit) >= 0
-        || ending.cause().end() != End.ON_PURPOSE
-        || record.leases().isEmpty()) {
-      return false;
-    }
-    GuestRecord.RecordedLease lease = record.leases().getFirst();
-    Member own = record.run().member();
-    try {
-      Optional<WithBallot> taken =
-          ports
-              .cluster()
-              .wholeLease(lease.name())
-              .filter(
-                  it -> !it.leader().owner().equals(own) || it.wasAskedForAfter(lease.lver(), own));
-      // A start on another host must not wait for long, because it needs the final firmware state.
-      return taken.isPresent()
-          && (age.compareTo(CACHED_RECORD) < 0 || isAtDestination(lease, taken.get()));
-    } catch (IOException e) {
-      return true; // In a moment the end is recorded without the lease.
-    }
-  }
-
-  /** Whether a later holder has a lease, and has got it as a share, as in a migration. */
-  private boolean isAtDestination(GuestRecord.RecordedLease lease, WithBallot state)
-      throws IOException {
-    return !state.holdersAfter(lease.lver()).isEmpty()
-        && (!state.sharers().isEmpty()
-            || ports.cluster().notes(lease.name()).stream()
-                .anyMatch(it -> it.shared() && it.lver() > lease.lver()));
+  /** Whether a record lacks the end of its run, or the cause which libvirt has named late. */
+  private boolean isNews(GuestNote.Ending ending, GuestRecord record) {
+    End recorded = record.run().end();
+    End noted = ending.cause().end();
+    return record.isOf(ports.settings().machine(), ending.run())
+        && (recorded == End.NONE
+            || (recorded == End.UNKNOWN && noted != End.NONE && noted != End.UNKNOWN));
   }
 
   /** Returns the record with the end of its run. Forged leases then cannot restart the guest. */
@@ -338,7 +278,7 @@ final class StopRecorder {
     if (end == End.NONE) {
       return record;
     }
-    if (end == End.ON_PURPOSE) {
+    if (end == End.ON_PURPOSE || end == End.UNKNOWN) {
       Instant now = ports.clock().wallTime();
       boolean isHandedOver =
           ports
@@ -384,16 +324,6 @@ final class StopRecorder {
                   name,
                   "the QEMU of guest %s has crashed or was killed on host %s; %s"
                       .formatted(name, host, outcome)));
-    } else if (cause == GuestNote.Cause.UNKNOWN && record.guest().wanted()) {
-      ports
-          .daemon()
-          .report(
-              GuestEvent.of(
-                  GuestEvent.Kind.ENDED,
-                  record.uuid(),
-                  name,
-                  "guest %s has ended on host %s, and libvirt cannot say whether somebody has stopped it, so it is not restarted; if it should run, %s"
-                      .formatted(name, host, start)));
     }
   }
 
@@ -521,7 +451,10 @@ final class StopRecorder {
                   guest.name(), defined.isEmpty() ? deleted(known, known) : known.present(false))),
           kept.archive());
     }
-    if (!isOwnRun(record) || record.wantsFailover() || !isOver(record)) {
+    if (!isOwnRun(record)
+        || record.wantsFailover()
+        || !isOver(record)
+        || record.run().end() == End.MIGRATED) {
       return kept;
     }
     Definition next =

@@ -22,6 +22,11 @@ public record ControlledStarts(GuestScheduler scheduler, LocalGuests guests)
   }
 
   @Override
+  public void beforeArrival(Guest guest) throws LeaseFailure {
+    scheduler.gateOf(guest).beforeArrival(guest);
+  }
+
+  @Override
   public void starts(Guest guest, DomainStatus status) throws LeaseFailure {
     scheduler.gateOf(guest).starts(guest, guests.processOf(guest.name(), status));
   }

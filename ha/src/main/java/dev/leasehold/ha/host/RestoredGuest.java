@@ -78,6 +78,12 @@ public record RestoredGuest(
     if (known.guest().unfit().isPresent() || (known.wantsFailover() && !known.isConsistent())) {
       return Optional.of("its disks were changing during the backup");
     }
+    // A restore that keeps other files leaves the later records in place, and they then count.
+    if (restoredTo.isAfter(Instant.EPOCH)
+        && Stream.of(known.run().noted(), known.firmwareVersion().until())
+            .anyMatch(restoredTo.plus(TOLERANCE)::isBefore)) {
+      return Optional.of("its record is newer than the rest of the restored lease store");
+    }
     if (!isCurrent && !known.guest().bound().isEmpty()) {
       return Optional.of("it also uses a disk or a device of its host, which was not restored");
     }

@@ -21,8 +21,8 @@ import java.util.stream.Stream;
  * cannot be opened, so such a record stays for as long as one of the guest's disks may exist.
  *
  * <p>The guest's policy stays, because {@code leasehold ha GUEST off} must still hold if the guest
- * is defined again. The serial numbers that the hosts have seen stay, too, so that no older record
- * can be put in the place of the removed one. A new record gets a higher number from the clock.
+ * is defined again. The versions that the hosts have seen stay, too, so that no older record can be
+ * put in the place of the removed one.
  *
  * @param isDiskGone whether the disk at a path provably does not exist any more
  * @param isDefinedHere whether libvirt on this host has a definition of a guest

@@ -204,7 +204,7 @@ public final class HostRecovery {
     Optional<GuestStore> records = records(machine.state(), cluster);
     if (records.isEmpty()
         && found.isPresent()
-        && !store.guestRecords(Claim.Source.NONE).names("guest-").isEmpty()
+        && GuestStore.hasGuests(store.guestRecords(Claim.Source.NONE))
         && !config.restarts().optsOut()) {
       throw LeaseFailure.unavailable(
           "this host lacks the cluster key, which opens the restored records\nRestore %s from your backup, or run: %s"
@@ -221,7 +221,9 @@ public final class HostRecovery {
             id,
             Path.of(store.path()),
             records.filter(_ -> found.isPresent()),
-            records(scratch, cluster).filter(_ -> found.isPresent()));
+            records(scratch, cluster)
+                .map(GuestStore::ignoringOtherHosts)
+                .filter(_ -> found.isPresent()));
     boolean hasOtherBackup = known.isUnusedSinceRecovery() && !known.identity().equals(identity);
     return new Steps(
         damage,

@@ -72,7 +72,7 @@ public record OverrideCheck(GuestRecord record, Evidence evidence) {
   /**
    * Whether a holder is only the trace of a run that has ended. A host that lives may hold the
    * lease for a later run, of which there is no record yet. An end on purpose does not count,
-   * because any host records that when a failover is cancelled.
+   * because the retirement of a host records that without any proof.
    */
   private boolean isLeftOver(Holder holder) {
     Liveness liveness = evidence.liveness(holder.member());
@@ -89,6 +89,7 @@ public record OverrideCheck(GuestRecord record, Evidence evidence) {
   private boolean isKnownToHaveEnded() {
     return record.tried()
         || record.run().end().isUnintended()
+        || record.run().end() == End.MIGRATED
         || evidence.hasOutlived(record.run());
   }
 

@@ -54,7 +54,7 @@ public record Retirement(Set<String> machines, List<GuestRecord> guests) {
       Optional<GuestStore.RecordWithArchive> kept =
           store.kept(guest.uuid()).filter(it -> it.record().equals(guest));
       if (kept.isPresent() && guest.run().end() != End.ON_PURPOSE) {
-        store.keep(guest.ended(End.ON_PURPOSE), kept.get().archive());
+        boolean _ = store.amend(guest, guest.ended(End.ON_PURPOSE), kept.get().archive());
       }
     }
     for (String machine : machines) {

@@ -75,20 +75,22 @@ public record StoppedGuestMover(
   public void fetch(GuestRecord record, Instant now, Consumer<String> notice) throws IOException {
     Home home = Home.next(record, machine.id(), machine.name(), false, store::policiesOfMove);
     Definition.Local defined = define(unchanged(record), now, notice);
-    store.keep(
-        record.fetchedBy(machine.id(), machine.name(), defined, home), unchanged(record).archive());
+    GuestRecord fetched = record.fetchedBy(machine.id(), machine.name(), defined, home);
+    if (!store.amend(record, fetched, unchanged(record).archive())) {
+      throw hasChanged(record);
+    }
   }
 
   private RecordWithArchive unchanged(GuestRecord record) throws IOException {
     return store
         .kept(record.uuid())
         .filter(it -> it.record().equals(record))
-        .orElseThrow(
-            () ->
-                new IOException(
-                    "the record of guest "
-                        + record.guest().name()
-                        + " has just changed, or is damaged"));
+        .orElseThrow(() -> hasChanged(record));
+  }
+
+  private static IOException hasChanged(GuestRecord record) {
+    return new IOException(
+        "the record of guest " + record.guest().name() + " has just changed, or is damaged");
   }
 
   private Optional<String> notStoppedReason(GuestRecord record) throws IOException {

@@ -77,7 +77,7 @@ public record FirmwareVersion(
         new Fields()
             .put("machine", machine)
             .put("host", host)
-            .put("member", GuestStore.text(member))
+            .put("member", RecordFormat.text(member))
             .put("pid", run.pid())
             .put("pid_start", run.startTicks())
             .put("since", since)
@@ -95,7 +95,7 @@ public record FirmwareVersion(
     return new FirmwareVersion(
         fields.text("machine"),
         fields.text("host"),
-        fields.get("member", GuestStore::member),
+        fields.get("member", RecordFormat::member),
         RunId.in(fields),
         fields.get("since", StoredTime::parse),
         fields.get("until", StoredTime::parse),

@@ -204,6 +204,9 @@ public record GuestRecord(
    * @param paused whether the CPUs of the guest are stopped
    * @param end how the process has ended, as far as its host has recorded that
    * @param halt why libvirt has halted the guest, if it has. It is only shown, and decides nothing
+   * @param isArrival whether the run is known only from its {@linkplain
+   *     GuestRecords#announceArrival announcement}, because it has ended before it was recorded.
+   *     Its leases may then still name the source of the migration as their owner
    */
   public record Run(
       String machine,
@@ -216,7 +219,25 @@ public record GuestRecord(
       Instant noted,
       boolean paused,
       End end,
-      Optional<Halt> halt) {
+      Optional<Halt> halt,
+      boolean isArrival) {
+
+    /** Creates a run that has recorded itself. */
+    public Run(
+        String machine,
+        String host,
+        Member member,
+        boolean watchdog,
+        int fireTimeout,
+        RunId id,
+        Instant since,
+        Instant noted,
+        boolean paused,
+        End end,
+        Optional<Halt> halt) {
+      this(
+          machine, host, member, watchdog, fireTimeout, id, since, noted, paused, end, halt, false);
+    }
 
     /** The process id of the guest's QEMU. */
     public int pid() {
@@ -254,8 +275,15 @@ public record GuestRecord(
   public enum End {
     /** The process runs, or it was lost together with its host or its leases. */
     NONE,
-    /** The guest was shut down, destroyed or saved, or it has migrated. No host restarts it. */
+    /**
+     * A person has shut the guest down, destroyed or saved it, or has migrated it to a host that
+     * keeps no records; or the guest has powered itself off. No host restarts it.
+     */
     ON_PURPOSE,
+    /** The guest has migrated to an announced destination, which has yet to record it. */
+    MIGRATED,
+    /** Nothing shows whether a person has stopped the guest. It waits for a person to decide. */
+    UNKNOWN,
     /**
      * The host has stopped the guest because it lost the lease store. Only that host's own note of
      * an outage has this end.
@@ -268,9 +296,9 @@ public record GuestRecord(
     /** {@code leasehold drain --cold} has shut the guest down, for another host to start it. */
     DRAINED;
 
-    /** Whether the guest releases its leases in the usual way, although it should be running. */
+    /** Whether the guest has ended and released its leases, although it may be meant to run. */
     public boolean isUnintended() {
-      return this == CRASHED || isMaintenance();
+      return this == CRASHED || this == UNKNOWN || isMaintenance();
     }
 
     /** Whether the guest was stopped for work on its host, which is no fault of the guest. */
@@ -354,8 +382,35 @@ public record GuestRecord(
             run.noted(),
             run.paused(),
             end,
-            Optional.empty());
+            Optional.empty(),
+            run.isArrival());
     return new GuestRecord(guest, over, leases, restarts, tried, starter, firmware, home);
+  }
+
+  /**
+   * Returns the record of the destination of a migration, which has ended before it recorded
+   * itself. The archive and the firmware state are still those of the source.
+   *
+   * @param held the leases in the versions that the destination has got
+   * @param local the guest's definition on the destination, if that is known
+   */
+  public GuestRecord arrivedAt(
+      Run arrival, List<RecordedLease> held, Optional<Definition.Local> local, Home next) {
+    Definition moved = guest.definition().next(local, arrival.machine(), false, run.since());
+    return new GuestRecord(
+        guest.defined(guest.name(), moved),
+        arrival,
+        held,
+        restarts,
+        false,
+        Optional.empty(),
+        firmware,
+        next);
+  }
+
+  /** Returns this record for a guest that no host is to restart, whether it has ended or not. */
+  public GuestRecord withoutHa() {
+    return with(guest.packed(false, Optional.empty(), Optional.empty(), guest.digest()));
   }
 
   /** This record as it counts after {@link GuestRecords#withdraw}: no host restarts the guest. */
@@ -484,11 +539,14 @@ public record GuestRecord(
     return new GuestRecord(edited, run, remaining, restarts, tried, starter, firmware, home);
   }
 
+  /** Returns this record with other leases. */
+  public GuestRecord withLeases(List<RecordedLease> next) {
+    return new GuestRecord(guest, run, next, restarts, tried, starter, firmware, home);
+  }
+
   /** Returns this record without the leases of the images with these paths. */
   public GuestRecord withoutLeasesOf(List<String> images) {
-    List<RecordedLease> remaining =
-        leases.stream().filter(it -> !images.contains(it.disk())).toList();
-    return new GuestRecord(guest, run, remaining, restarts, tried, starter, firmware, home);
+    return withLeases(leases.stream().filter(it -> !images.contains(it.disk())).toList());
   }
 
   /**

@@ -14,7 +14,8 @@ import java.util.UUID;
  * The port through which controllers reach the records in the lease store. {@link GuestStore} is
  * its real side.
  *
- * <p>The storage has no compare-and-swap: of two hosts that write one record, the later write wins.
+ * <p>The storage has no compare-and-swap, and a write may land at any later time. So a write that
+ * has succeeded can still lose against a simultaneous one, in the order of {@link RecordVersion}.
  * Unless a method says otherwise, it blocks for as long as the storage does, and throws a {@link
  * ClusterKeyException} if it needs the cluster key and this host has none. Thread-safe.
  */
@@ -66,12 +67,39 @@ public interface GuestRecords {
   /** Whether the file of a guest claims to be sealed with a key that this host lacks. */
   boolean hasForeignKey(UUID guest) throws IOException;
 
-  /** Replaces the record and the archive of a guest, and ends a withdrawal of its record. */
-  void keep(GuestRecord record, GuestArchive archive) throws IOException;
+  /**
+   * Records a process that holds the guest's leases, and ends a withdrawal of the record. The
+   * caller must have checked those leases after it has read the record.
+   *
+   * @param read the record that the caller has read; empty if it was missing or refused
+   * @return false if nothing was written, because the guest has another record by now
+   */
+  boolean recordRun(Optional<GuestRecord> read, GuestRecord next, GuestArchive archive)
+      throws IOException;
 
   /**
-   * Marks the record of a guest as out of date, until the next {@link #keep}. No host restarts the
-   * guest by a withdrawn record, but each still compares definitions with it. Needs no key.
+   * Writes anything else: the end of a run, an attempt to restart the guest, or a person's choice.
+   * However late that lands, it never hides a later run.
+   *
+   * @return false if nothing was written, because the guest no longer has the record {@code read}
+   */
+  boolean amend(GuestRecord read, GuestRecord next, GuestArchive archive) throws IOException;
+
+  /** Records that a guest is migrating to a process, before that process can get its leases. */
+  void announceArrival(UUID guest, GuestRecord.Run arrival) throws IOException;
+
+  /** Reads the announced destinations of a guest's latest migrations, failed ones included. */
+  List<GuestRecord.Run> arrivals(UUID guest) throws IOException;
+
+  /**
+   * Does the housekeeping for one guest of a machine, if {@link #records} has found any to do. That
+   * is the removal of obsolete files, or telling the other hosts of a replay.
+   */
+  void tidy(String machine) throws IOException;
+
+  /**
+   * Marks the record of a guest as out of date, until the next {@link #recordRun}. No host restarts
+   * the guest by a withdrawn record, but each still compares definitions with it. Needs no key.
    */
   void withdraw(UUID guest) throws IOException;
 

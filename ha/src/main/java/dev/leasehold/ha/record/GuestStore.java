@@ -14,15 +14,14 @@ import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.state.StoredTime;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
-import dev.leasehold.ha.record.GuestRecord.End;
-import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecord.Run;
-import dev.leasehold.ha.record.GuestRecord.Traits;
 import dev.leasehold.ha.record.RecordCache.Contents;
 import dev.leasehold.ha.record.RecordListing.Listed;
+import dev.leasehold.ha.record.RecordName.Role;
+import dev.leasehold.ha.record.RecordReader.Names;
+import dev.leasehold.ha.record.RecordReader.Newest;
+import dev.leasehold.ha.record.RecordReader.Reading;
 import dev.leasehold.lease.Member;
-import dev.leasehold.libvirt.client.Halt;
-import dev.leasehold.ondisk.Name;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -37,24 +36,29 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BiConsumer;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.Executor;
+import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 
 /**
  * The records for failover in the lease store (docs/guide/high-availability.md, "What is kept").
  * libvirt starts the definitions in them as root, so each record is encrypted and authenticated
- * with the cluster key ({@link SealedFiles}). The file of a guest has its record as the head and
- * its {@link GuestArchive} as the body.
+ * with the cluster key ({@link SealedFiles}). A file of a guest has its record as the head and its
+ * {@link GuestArchive} as the body. {@link RecordWriter} gives each such file one writer, and
+ * {@link RecordReader} finds the newest.
  *
- * <p>A file is refused if its seal is wrong, or if this host has seen a newer one of that name. A
- * refused file counts as missing, except that a policy stays as this host has seen it last. A host
- * that cannot update the record of a running guest, for example because it lacks the key,
- * {@linkplain #withdraw withdraws} the record and leaves its file as it is.
+ * <p>A record is refused if its seal is wrong, or if a newer one was seen. A refused record counts
+ * as missing, except that a policy stays as this host has seen it last. A host that cannot update
+ * the record of a running guest, for example because it lacks the key, {@linkplain #withdraw
+ * withdraws} that record.
  *
  * <p>The methods for all guests, offers or policies read only the records that have changed since
  * their last call. The methods for one guest or one policy always read the storage, and only their
@@ -64,13 +68,10 @@ import java.util.function.UnaryOperator;
  * if it needs the key and this host has none. Thread-safe.
  */
 public final class GuestStore implements GuestRecords {
-  private static final RecordKind GUEST_KIND = new RecordKind("guest", 1);
   private static final RecordKind OFFER_KIND = new RecordKind("offer", 1);
 
-  private static final String GUEST = "guest-";
   private static final String HOST = "host-";
   private static final String POLICY = "pause-";
-  private static final String WITHDRAWN = "withdrawn-";
 
   /** A survey names at most this many refused files. */
   private static final int MAX_REFUSED = 20;
@@ -79,7 +80,7 @@ public final class GuestStore implements GuestRecords {
   private static final int MAX_FOREIGN_KEYS = 3;
 
   private final Records directory;
-  private final Path keyFile;
+  private final KeySource keySource;
   private final SerialMemory serials;
   private final Supplier<Optional<UUID>> cluster;
   private final RecordListing listing;
@@ -87,6 +88,17 @@ public final class GuestStore implements GuestRecords {
   private final RecordCache<Offer> offerCache = new RecordCache<>();
   private final RecordCache<Policy> policyCache = new RecordCache<>();
   private final PolicyRecords policyRecords;
+  private final RecordReader reader;
+  private final RecordWriter writer;
+
+  /**
+   * The guests whose files need {@link #tidy}, each with the machine that is to do that. The empty
+   * id stands for any machine.
+   */
+  private final SortedMap<UUID, String> untidy = new ConcurrentSkipListMap<>();
+
+  /** The guests of the last listing of all records. */
+  private volatile Map<UUID, Names> listedGuests = Map.of();
 
   /**
    * The highest serial number that this process has seen in each offer, by the name of its file.
@@ -184,12 +196,50 @@ public final class GuestStore implements GuestRecords {
    * @param cluster gives the identity of the lockspace that this host has joined in the lease store
    */
   public GuestStore(Records directory, Path keyFile, Path state, Supplier<Optional<UUID>> cluster) {
+    this(
+        directory,
+        () -> ClusterKey.read(keyFile),
+        SerialMemory.in(state.resolve("failover").resolve("serials")),
+        cluster,
+        () -> UUID.randomUUID().hashCode());
+  }
+
+  /**
+   * Creates a store that reaches all its surroundings through ports.
+   *
+   * @param memory the records on this host's own disk in which it notes what it has seen
+   * @param random gives the ids of new files, which must differ between all processes
+   */
+  public GuestStore(
+      Records directory,
+      KeySource keySource,
+      Records memory,
+      Supplier<Optional<UUID>> cluster,
+      IntSupplier random) {
+    this(directory, keySource, new SerialMemory(memory), cluster, random);
+  }
+
+  private GuestStore(
+      Records directory,
+      KeySource keySource,
+      SerialMemory serials,
+      Supplier<Optional<UUID>> cluster,
+      IntSupplier random) {
     this.directory = directory;
-    this.keyFile = keyFile;
-    this.serials = new SerialMemory(state.resolve("failover").resolve("serials"));
+    this.keySource = keySource;
+    this.serials = serials;
     this.cluster = cluster;
     this.listing = new RecordListing(directory);
     this.policyRecords = new PolicyRecords(serials);
+    this.reader = new RecordReader(directory, serials);
+    this.writer = new RecordWriter(directory, serials, random);
+  }
+
+  /** Gives this host's cluster key as it is now. */
+  @FunctionalInterface
+  public interface KeySource {
+    /** Returns the key, or says why this host has none. */
+    ClusterKey read() throws ClusterKeyException;
   }
 
   /**
@@ -200,7 +250,16 @@ public final class GuestStore implements GuestRecords {
    * @param nanos a clock that never jumps
    */
   public void preparePolling(LongSupplier nanos) {
-    listing.reuse(nanos);
+    preparePolling(nanos, new BackgroundMark());
+  }
+
+  /**
+   * Like {@link #preparePolling(LongSupplier)}.
+   *
+   * @param marker runs each write of the change mark, which no guest has to wait for
+   */
+  public void preparePolling(LongSupplier nanos, Executor marker) {
+    listing.reuse(nanos, marker);
   }
 
   /** Creates the store for a command that only reads. */
@@ -220,7 +279,25 @@ public final class GuestStore implements GuestRecords {
    * them.
    */
   public void acceptRestored() throws IOException {
-    serials.forget(GUEST);
+    serials.forgetGuests();
+    for (String name : directory.names(RecordName.PREFIX)) {
+      if (RecordName.of(name).filter(it -> it.role() == Role.SEEN).isPresent()) {
+        directory.remove(name);
+      }
+    }
+  }
+
+  /** Makes this store accept records of guests of which other hosts have seen newer ones. */
+  public GuestStore ignoringOtherHosts() {
+    reader.ignoreOtherHosts();
+    return this;
+  }
+
+  /** Whether any guest has a record among these files. Needs no key. */
+  public static boolean hasGuests(Records directory) throws IOException {
+    return directory.names("").stream()
+        .anyMatch(
+            name -> name.startsWith(RecordName.PREFIX) || name.startsWith(FormerRecord.PREFIX));
   }
 
   /** The directory or the device that has the records, for messages. */
@@ -242,22 +319,81 @@ public final class GuestStore implements GuestRecords {
   }
 
   private Contents<GuestRecord> guests(Listed listed) throws IOException {
-    return all(guestCache, listed.number(), () -> guestStamps(listed.stamps()), this::readRecord);
+    return all(
+        guestCache, listed.number(), () -> guestStamps(listed.stamps()), this::readListedRecord);
   }
 
   /**
-   * Returns the version stamp of each guest record. A withdrawal changes what the record says, so
-   * it is part of that record's stamp.
+   * Returns the names and the version stamps of all files of each guest, by its UUID. A guest that
+   * only the last listing had is included once more, because a listing can miss a file.
    */
-  private static Map<String, ?> guestStamps(SortedMap<String, ?> all) {
-    Map<String, Object> stamps = new LinkedHashMap<>();
-    withPrefix(all, GUEST)
-        .forEach(
-            (name, stamp) ->
-                stamps.put(
-                    name,
-                    List.of(stamp, all.containsKey(WITHDRAWN + name.substring(GUEST.length())))));
+  private Map<String, ?> guestStamps(SortedMap<String, ?> all) {
+    Map<UUID, Names> guests = namesIn(all);
+    Map<String, Object> stamps = new TreeMap<>();
+    listedGuests.keySet().forEach(guest -> stamps.put(guest.toString(), "missing"));
+    guests.forEach(
+        (guest, names) -> {
+          StringBuilder stamp = new StringBuilder();
+          names.all().forEach(it -> stamp.append(it.id()).append(all.get(it.text())));
+          if (names.hasFormer()) {
+            stamp.append(all.get(FormerRecord.nameOf(guest)));
+            stamp.append(all.containsKey(FormerRecord.WITHDRAWN + guest));
+          }
+          stamps.put(guest.toString(), stamp.toString());
+        });
+    listedGuests = guests;
     return stamps;
+  }
+
+  private static Map<UUID, Names> namesIn(SortedMap<String, ?> all) {
+    Map<UUID, Names> guests = new HashMap<>();
+    withPrefix(all, RecordName.PREFIX).keySet().stream()
+        .flatMap(name -> RecordName.of(name).stream())
+        .collect(Collectors.groupingBy(RecordName::guest))
+        .forEach((guest, names) -> guests.put(guest, new Names(List.copyOf(names), false)));
+    withPrefix(all, FormerRecord.PREFIX).keySet().stream()
+        .flatMap(name -> FormerRecord.guestOf(name).stream())
+        .forEach(
+            guest ->
+                guests.put(guest, new Names(guests.getOrDefault(guest, Names.NONE).all(), true)));
+    guests.values().removeIf(names -> !names.hasFormer() && names.candidates().isEmpty());
+    return guests;
+  }
+
+  private Optional<GuestRecord> readListedRecord(SealedFiles files, String uuid)
+      throws IOException {
+    UUID guest = UUID.fromString(uuid);
+    Reading read = reader.read(files, guest, listedGuests.getOrDefault(guest, Names.NONE));
+    if (read.isUnmarkedReplay()) {
+      untidy.put(guest, "");
+    } else if (read.newest().isPresent()
+        && (read.names().hasFormer() || !writer.obsoleteIn(read).isEmpty())) {
+      untidy.put(guest, read.record().orElseThrow().run().machine());
+    } else {
+      untidy.remove(guest);
+    }
+    if (read.refusal().isPresent()) {
+      throw new DamagedRecordException(read.refusal().get());
+    }
+    return read.record();
+  }
+
+  @Override
+  public void tidy(String machine) throws IOException {
+    Optional<UUID> guest =
+        untidy.entrySet().stream()
+            .filter(it -> it.getValue().isEmpty() || it.getValue().equals(machine))
+            .map(Map.Entry::getKey)
+            .findFirst();
+    if (guest.isPresent()) {
+      untidy.remove(guest.get());
+      SealedFiles files = files();
+      Reading read = reader.read(files, guest.get(), true);
+      writer.tidy(files, guest.get(), read);
+      if (read.isUnmarkedReplay() || read.names().hasFormer()) {
+        listing.announceChange();
+      }
+    }
   }
 
   private static Map<String, ?> withPrefix(SortedMap<String, ?> all, String prefix) {
@@ -269,19 +405,26 @@ public final class GuestStore implements GuestRecords {
     List<String> own = keyIds();
     List<RefusedFile> refused = new ArrayList<>();
     Set<String> foreign = new TreeSet<>();
-    BiConsumer<String, String> note =
-        (name, cause) -> {
-          List<String> keys = foreignKeysOf(name, own);
-          if (!keys.isEmpty()) {
-            foreign.add(keys.getFirst());
-          } else if (name.startsWith(GUEST) && refused.size() < MAX_REFUSED) {
-            refused.add(new RefusedFile(directory.describe(name), cause));
-          }
-        };
-    Contents<GuestRecord> guests = guests(listing.current());
+    Listed listed = listing.current();
+    Contents<GuestRecord> guests = guests(listed);
+    Map<UUID, Names> names = guests.refused().isEmpty() ? Map.of() : namesIn(listed.stamps());
+    guests
+        .refused()
+        .forEach(
+            (uuid, cause) -> {
+              UUID guest = UUID.fromString(uuid);
+              List<String> files = names.getOrDefault(guest, Names.NONE).decisive(guest);
+              List<String> keys = foreignKeysOf(files, own);
+              if (!keys.isEmpty()) {
+                foreign.add(keys.getFirst());
+              } else if (!files.isEmpty() && refused.size() < MAX_REFUSED) {
+                refused.add(new RefusedFile(directory.describe(files.getFirst()), cause));
+              }
+            });
     Contents<Offer> offers = hosts();
-    guests.refused().forEach(note);
-    offers.refused().forEach(note);
+    for (String offer : offers.refused().keySet()) {
+      foreignKeysOf(List.of(offer), own).stream().limit(1).forEach(foreign::add);
+    }
     return new Survey(
         guests.values(),
         offers.values(),
@@ -308,21 +451,14 @@ public final class GuestStore implements GuestRecords {
 
   @Override
   public boolean hasFile(UUID guest) throws IOException {
-    return exists(GUEST + guest);
-  }
-
-  private boolean exists(String name) throws IOException {
-    try {
-      return directory.readPart(name, _ -> true).isPresent();
-    } catch (DamagedRecordException e) {
-      return true;
-    }
+    return SealedFiles.exists(directory, FormerRecord.nameOf(guest))
+        || !reader.list(guest).candidates().isEmpty();
   }
 
   @Override
   public Optional<GuestRecord> record(UUID guest) throws IOException {
-    Optional<GuestRecord> record = readFile(GUEST + guest, this::readRecord);
-    if (guestCache.forgetUnless(GUEST + guest, record)) {
+    Optional<GuestRecord> record = newest(guest, false).map(Newest::record);
+    if (guestCache.forgetUnless(guest.toString(), record)) {
       listing.invalidate();
     }
     return record;
@@ -330,7 +466,15 @@ public final class GuestStore implements GuestRecords {
 
   @Override
   public Optional<RecordWithArchive> kept(UUID guest) throws IOException {
-    return readFile(GUEST + guest, this::readKept);
+    return newest(guest, true).map(it -> new RecordWithArchive(it.record(), it.archive()));
+  }
+
+  private Optional<Newest> newest(UUID guest, boolean withArchive) throws IOException {
+    try {
+      return reader.read(files(), guest, withArchive).newest();
+    } catch (RecordDirectory.NoDirectoryException e) {
+      return Optional.empty();
+    }
   }
 
   /**
@@ -340,24 +484,65 @@ public final class GuestStore implements GuestRecords {
    *     lacks and another host uses
    */
   @Override
+  public boolean recordRun(Optional<GuestRecord> read, GuestRecord next, GuestArchive archive)
+      throws IOException {
+    SealedFiles files = files();
+    Reading now = reader.read(files, next.uuid(), false);
+    if (now.record().equals(read)) {
+      writeRun(files, now, next, archive);
+    }
+    return now.record().equals(read);
+  }
+
+  /**
+   * Like {@link #recordRun}, but replaces whatever record the guest has. That is safe only while
+   * the guest can run nowhere else, as in the recovery of a site.
+   */
   public void keep(GuestRecord record, GuestArchive archive) throws IOException {
     SealedFiles files = files();
-    String name = GUEST + record.uuid();
-    requireReplaceable(name, record.run().machine(), files.key().ids());
-    long serial = serials.next(files.cluster(), name);
-    files.write(name, GUEST_KIND.encode(fields(record).put("serial", serial)), archive.bytes());
-    serials.remember(files.cluster(), name, serial, record);
-    directory.remove(WITHDRAWN + record.uuid());
+    writeRun(files, reader.read(files, record.uuid(), false), record, archive);
+  }
+
+  private void writeRun(SealedFiles files, Reading read, GuestRecord next, GuestArchive archive)
+      throws IOException {
+    if (read.refusal().isPresent()) {
+      requireReplaceable(
+          read.names().decisive(next.uuid()), next.run().machine(), files.key().ids());
+    }
+    writer.writeRun(files, read, next, archive);
     listing.announceChange();
+  }
+
+  @Override
+  public boolean amend(GuestRecord read, GuestRecord next, GuestArchive archive)
+      throws IOException {
+    SealedFiles files = files();
+    Reading now = reader.read(files, read.uuid(), false);
+    if (!now.record().equals(Optional.of(read))) {
+      return false;
+    }
+    var _ = writer.amend(files, now, next, archive);
+    listing.announceChange();
+    return true;
+  }
+
+  @Override
+  public void announceArrival(UUID guest, Run arrival) throws IOException {
+    writer.announce(files(), guest, reader.list(guest), arrival);
+  }
+
+  @Override
+  public List<Run> arrivals(UUID guest) throws IOException {
+    return reader.arrivals(files(), guest);
   }
 
   /**
    * Fails if a record is sealed with a foreign key that the offer of another host uses too. This
    * host cannot tell which of the two keys is wrong, so it leaves the record alone.
    */
-  private void requireReplaceable(String name, String machine, List<String> own)
+  private void requireReplaceable(List<String> names, String machine, List<String> own)
       throws IOException {
-    List<String> foreign = foreignKeysOf(name, own);
+    List<String> foreign = foreignKeysOf(names, own);
     if (foreign.isEmpty()) {
       return;
     }
@@ -378,212 +563,28 @@ public final class GuestStore implements GuestRecords {
   @Override
   public void withdraw(UUID guest) throws IOException {
     try {
-      if (directory.readPart(GUEST + guest, _ -> true).isPresent() && !exists(WITHDRAWN + guest)) {
-        directory.replace(WITHDRAWN + guest, new byte[0]);
+      if (hasFile(guest)) {
+        writer.withdraw(guest, reader.list(guest));
         listing.announceChange();
       }
-    } catch (DamagedRecordException | RecordDirectory.NoDirectoryException e) {
-      // A link or a directory is in the record's place, so there is no record that any
-      // host would accept.
+    } catch (RecordDirectory.NoDirectoryException e) {
+      // A link is in the place of the records' directory, so no host can read any record.
     }
   }
 
   /** Returns the bytes of a record without seal and archive, for a file that only root can read. */
   public static byte[] encode(GuestRecord record) {
-    return GUEST_KIND.encode(fields(record));
+    return RecordFormat.KIND.encode(RecordFormat.fields(record));
   }
 
   /** Parses the result of {@link #encode}. */
   public static GuestRecord decode(byte[] bytes) throws DamagedRecordException {
-    return parse(GUEST_KIND.decode(bytes));
-  }
-
-  private static Fields fields(GuestRecord record) {
-    Traits guest = record.guest();
-    Run run = record.run();
-    Fields head =
-        new Fields()
-            .put("uuid", guest.uuid())
-            .put("name", guest.name())
-            .put("wanted", guest.wanted())
-            .put("memory", guest.memory())
-            .putAll("disks", guest.disks())
-            .putAll("network", guest.unleased())
-            .putAll("below", guest.below())
-            .putAll("former", guest.former())
-            .putItems("identity", guest.identities().stream().map(DiskIdentity::fields).toList())
-            .putItems("path", guest.paths().stream().map(GuestStore::fields).toList())
-            .put("bound", guest.bound())
-            .put("unfit", guest.unfit().map(UnfitReason::message).orElse(""))
-            .put("digest", guest.digest())
-            .put("machine", run.machine())
-            .put("host", run.host())
-            .put("member", text(run.member()))
-            .put("watchdog", run.watchdog())
-            .put("fire_timeout", run.fireTimeout())
-            .put("pid", run.pid())
-            .put("pid_start", run.id().startTicks())
-            .put("since", run.since())
-            .put("noted", run.noted())
-            .put("paused", run.paused())
-            .put("end", run.end())
-            .putItems("lease", record.leases().stream().map(GuestStore::fields).toList())
-            .putAll("restarts", record.restarts())
-            .put("tried", record.tried());
-    guest.definition().putInto(head);
-    record.home().putInto(head);
-    run.halt().ifPresent(cause -> head.put("halt", cause.text()));
-    record.starter().ifPresent(starter -> head.put("starter", text(starter)));
-    return head.putItems(
-        "firmware", record.firmware().map(FirmwareVersion::fields).stream().toList());
-  }
-
-  private static Fields fields(PathLinks path) {
-    return new Fields().put("name", path.path()).putAll("links", path.links());
-  }
-
-  private static Fields fields(RecordedLease lease) {
-    return new Fields()
-        .put("name", lease.name())
-        .put("disk", lease.disk())
-        .put("lver", lease.lver());
-  }
-
-  private Optional<GuestRecord> readRecord(SealedFiles files, String name) throws IOException {
-    Prior prior = prior(files, name);
-    Optional<byte[]> head = files.head(name);
-    return head.isEmpty() ? Optional.empty() : Optional.of(accept(files, name, head.get(), prior));
-  }
-
-  private Optional<RecordWithArchive> readKept(SealedFiles files, String name) throws IOException {
-    Prior prior = prior(files, name);
-    Optional<SealedFiles.Unsealed> file = files.read(name);
-    if (file.isEmpty()) {
-      return Optional.empty();
-    }
-    GuestRecord record = accept(files, name, file.get().head(), prior);
-    return Optional.of(new RecordWithArchive(record, new GuestArchive(file.get().body())));
-  }
-
-  /**
-   * What was known of a record before its file was opened. A newer record may be written while the
-   * file is read. The higher serial number of the newer record must not make the record that was
-   * read look like a replay, and the end of the withdrawal must not make it valid.
-   *
-   * @param seen the record with the highest serial number that this host had seen
-   */
-  private record Prior(SerialMemory.Newest seen, boolean isWithdrawn) {}
-
-  private Prior prior(SealedFiles files, String name) throws IOException {
-    return new Prior(
-        serials.newest(files.cluster(), name), exists(WITHDRAWN + name.substring(GUEST.length())));
-  }
-
-  /** Parses the record of a guest, and refuses it if this host has seen a newer one. */
-  private GuestRecord accept(SealedFiles files, String name, byte[] head, Prior prior)
-      throws DamagedRecordException {
-    Fields fields = GUEST_KIND.decode(head);
-    GuestRecord record = parse(fields);
-    long serial = SerialMemory.serialIn(fields);
-    if (prior.seen().outdates(record, serial)) {
-      throw new DamagedRecordException(
-          ("this host has seen a newer record of guest %s, so an old one was put back (a start by"
-                  + " hand replaces it; after a restore from a backup, see \"leasehold setup"
-                  + " --recover\")")
-              .formatted(record.guest().name()));
-    }
-    if (serial > prior.seen().serial()) {
-      serials.remember(files.cluster(), name, serial, record);
-    } else if (serial < prior.seen().serial()) {
-      serials.rememberOvertaken(files.cluster(), name, serial);
-    }
-    return prior.isWithdrawn() ? record.withdrawn() : record;
-  }
-
-  private static GuestRecord parse(Fields head) throws DamagedRecordException {
-    List<RecordedLease> held = new ArrayList<>();
-    Optional<UnfitReason> unfit = UnfitReason.parse(head.text("unfit"));
-    for (Fields lease : head.items("lease")) {
-      if (lease.find("store").isPresent()) {
-        // A stopped guest keeps its record, which may name a store that the cluster no longer has.
-        // The version of this lease says nothing about a lease of the same name in the lease store.
-        unfit = Optional.of(UnfitReason.ofDisk("it had a lease in a lease store that was removed"));
-      } else {
-        held.add(
-            new RecordedLease(
-                lease.get("name", GuestStore::leaseName),
-                lease.text("disk"),
-                lease.get("lver", Long::parseLong)));
-      }
-    }
-    List<PathLinks> paths = new ArrayList<>();
-    for (Fields path : head.items("path")) {
-      paths.add(new PathLinks(path.text("name"), path.all("links")));
-    }
-    return new GuestRecord(
-        new Traits(
-            head.get("uuid", UUID::fromString),
-            head.text("name"),
-            head.get("wanted", Boolean::parseBoolean),
-            Definition.of(head),
-            head.get("memory", Long::parseLong),
-            head.all("disks"),
-            head.all("network"),
-            head.all("below"),
-            head.all("former"),
-            DiskIdentity.allIn(head),
-            paths,
-            head.text("bound"),
-            unfit,
-            head.get("digest", Long::parseLong)),
-        new Run(
-            head.text("machine"),
-            head.text("host"),
-            head.get("member", GuestStore::member),
-            head.get("watchdog", Boolean::parseBoolean),
-            head.get("fire_timeout", Integer::parseInt),
-            RunId.in(head),
-            head.get("since", StoredTime::parse),
-            head.get("noted", StoredTime::parse),
-            head.get("paused", Boolean::parseBoolean),
-            head.get("end", End::valueOf),
-            head.find("halt").flatMap(Halt::of)),
-        held,
-        head.all("restarts", StoredTime::parse),
-        head.get("tried", Boolean::parseBoolean),
-        head.find("starter", GuestStore::member),
-        firmwareIn(head),
-        Home.of(head));
-  }
-
-  private static Optional<FirmwareVersion> firmwareIn(Fields head) throws DamagedRecordException {
-    List<Fields> items = head.items("firmware");
-    return items.isEmpty() ? Optional.empty() : Optional.of(FirmwareVersion.of(items.getFirst()));
-  }
-
-  private static String leaseName(String text) {
-    if (Name.of(text).isEmpty()) {
-      throw new IllegalArgumentException("a lease has no name");
-    }
-    return text;
-  }
-
-  static String text(Member member) {
-    return member.hostId() + ":" + member.generation();
-  }
-
-  static Member member(String text) {
-    String[] numbers = text.split(":", -1);
-    if (numbers.length != 2) {
-      throw new IllegalArgumentException(text + " is no host id with a generation");
-    }
-    return new Member(Long.parseLong(numbers[0]), Long.parseLong(numbers[1]));
+    return RecordFormat.parse(RecordFormat.KIND.decode(bytes));
   }
 
   @Override
   public void remove(UUID guest) throws IOException {
-    directory.remove(GUEST + guest);
-    directory.remove(WITHDRAWN + guest);
+    writer.remove(guest, reader.list(guest));
     listing.announceChange();
   }
 
@@ -640,7 +641,7 @@ public final class GuestStore implements GuestRecords {
     return new Offer(
         offer.text("machine"),
         offer.text("host"),
-        offer.get("member", GuestStore::member),
+        offer.get("member", RecordFormat::member),
         offer.get("at", StoredTime::parse),
         new MemoryCapacity(
             offer.get("total_room", Long::parseLong),
@@ -659,7 +660,7 @@ public final class GuestStore implements GuestRecords {
         new Fields()
             .put("machine", offer.machine())
             .put("host", offer.host())
-            .put("member", text(offer.member()))
+            .put("member", RecordFormat.text(offer.member()))
             .put("at", offer.at())
             .put("total_room", offer.room().total())
             .put("room", offer.room().memory())
@@ -727,7 +728,7 @@ public final class GuestStore implements GuestRecords {
 
   @Override
   public List<String> keyIds() throws ClusterKeyException {
-    return ClusterKey.read(keyFile).ids();
+    return keySource.read().ids();
   }
 
   /**
@@ -748,8 +749,13 @@ public final class GuestStore implements GuestRecords {
   }
 
   @Override
-  public boolean hasForeignKey(UUID guest) throws ClusterKeyException {
-    return !foreignKeysOf(GUEST + guest, keyIds()).isEmpty();
+  public boolean hasForeignKey(UUID guest) throws IOException {
+    List<String> own = keyIds();
+    try {
+      return !foreignKeysOf(reader.list(guest).decisive(guest), own).isEmpty();
+    } catch (RecordDirectory.NoDirectoryException e) {
+      return false;
+    }
   }
 
   /**
@@ -766,8 +772,8 @@ public final class GuestStore implements GuestRecords {
     }
     for (String name : directory.names("")) {
       // Any other file was not written by Leasehold.
-      if (!written.contains(name)
-          && (name.startsWith(WITHDRAWN) || !SealedFiles.keyIds(directory, name).isEmpty())) {
+      boolean isMark = name.startsWith(FormerRecord.WITHDRAWN) || RecordName.of(name).isPresent();
+      if (!written.contains(name) && (isMark || !SealedFiles.keyIds(directory, name).isEmpty())) {
         directory.remove(name);
       }
     }
@@ -775,14 +781,19 @@ public final class GuestStore implements GuestRecords {
     directory.remove(RecordListing.MARK);
   }
 
-  /** The keys with which a file claims to be sealed, if this host has none of them. */
-  private List<String> foreignKeysOf(String name, List<String> own) {
-    try {
-      List<String> ids = SealedFiles.keyIds(directory, name);
-      return Collections.disjoint(ids, own) ? ids : List.of();
-    } catch (IOException e) {
-      return List.of(); // The caller that reads the whole file reports this fault.
+  /** The keys with which one of these files claims to be sealed, if this host has none of them. */
+  private List<String> foreignKeysOf(List<String> names, List<String> own) {
+    for (String name : names) {
+      try {
+        List<String> ids = SealedFiles.keyIds(directory, name);
+        if (!ids.isEmpty() && Collections.disjoint(ids, own)) {
+          return ids;
+        }
+      } catch (IOException e) {
+        // The caller that reads the whole file reports this fault.
+      }
     }
+    return List.of();
   }
 
   /** Explains the {@link Survey#foreignKeys} to an administrator, and says what to do. */
@@ -810,7 +821,7 @@ public final class GuestStore implements GuestRecords {
   // ---- files ----
 
   private SealedFiles files() throws ClusterKeyException {
-    ClusterKey key = ClusterKey.read(keyFile);
+    ClusterKey key = keySource.read();
     Optional<UUID> id = cluster.get();
     if (id.isEmpty()) {
       throw new ClusterKeyException(

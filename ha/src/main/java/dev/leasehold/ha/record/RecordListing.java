@@ -3,7 +3,6 @@ package dev.leasehold.ha.record;
 
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Records;
-import dev.leasehold.linux.Threads;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
@@ -13,7 +12,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 
 /**
@@ -35,9 +34,6 @@ final class RecordListing {
 
   private static final int MARK_BYTES = 36;
 
-  /** How long a daemon waits for its write of the change mark, which then goes on by itself. */
-  private static final Duration MARK_WAIT = Duration.ofSeconds(1);
-
   /**
    * The records that existed at one moment.
    *
@@ -50,11 +46,8 @@ final class RecordListing {
   private volatile Optional<LongSupplier> clock = Optional.empty();
   private volatile boolean isOutdated;
 
-  /** Whether a write of the change mark has yet to begin. It serves all changes until then. */
-  private final AtomicBoolean isMarkQueued = new AtomicBoolean();
-
-  /** Is held while a daemon writes the change mark. */
-  private final Object marking = new Object();
+  /** Runs the writes of the change mark. A command waits for them, because it exits next. */
+  private volatile Executor marker = Runnable::run;
 
   private Listed last = new Listed(0, new TreeMap<>());
   private String lastMark = "";
@@ -68,7 +61,8 @@ final class RecordListing {
    * Lets a listing be reused while the change mark stays the same. Without this, each call of
    * {@link #current} lists the records.
    */
-  void reuse(LongSupplier nanos) {
+  void reuse(LongSupplier nanos, Executor marker) {
+    this.marker = marker;
     clock = Optional.of(nanos);
     isOutdated = true;
   }
@@ -110,30 +104,10 @@ final class RecordListing {
     isOutdated = true;
   }
 
-  /**
-   * Tells the daemons of all hosts that a record was written or removed. No guest needs the change
-   * mark, so a daemon does not wait for it on slow storage. A command does, because it exits next.
-   */
+  /** Tells the daemons of all hosts that a record was written or removed. */
   void announceChange() {
     invalidate();
-    try {
-      if (clock.isEmpty()) {
-        writeMark();
-      } else if (!isMarkQueued.getAndSet(true)) {
-        boolean _ = Threads.start("leasehold-mark", this::writeQueuedMark).join(MARK_WAIT);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    } catch (OutOfMemoryError e) {
-      writeQueuedMark(); // The system gives no further thread.
-    }
-  }
-
-  private void writeQueuedMark() {
-    synchronized (marking) {
-      isMarkQueued.set(false);
-      writeMark();
-    }
+    marker.execute(this::writeMark);
   }
 
   private void writeMark() {

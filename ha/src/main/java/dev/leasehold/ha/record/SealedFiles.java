@@ -74,6 +74,20 @@ record SealedFiles(Records directory, ClusterKey key, UUID cluster) {
         });
   }
 
+  /** Like {@link #read(String)}, but leaves the body empty unless it is asked for. */
+  Optional<Unsealed> read(String name, boolean withBody) throws IOException {
+    return withBody ? read(name) : head(name).map(it -> new Unsealed(it, new byte[0], new byte[0]));
+  }
+
+  /** Whether a file exists, whatever is in it. */
+  static boolean exists(Records directory, String name) throws IOException {
+    try {
+      return directory.readPart(name, _ -> true).isPresent();
+    } catch (DamagedRecordException e) {
+      return true;
+    }
+  }
+
   /**
    * The ids of the keys with which a file claims to be sealed; none if it is missing or damaged.
    */

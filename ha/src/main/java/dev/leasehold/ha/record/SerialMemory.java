@@ -6,7 +6,6 @@ import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
-import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.linux.OpenDirectory;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -14,76 +13,107 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.concurrent.TimeUnit;
 
 /**
- * The highest serial number that this host has seen in each sealed record. Whoever can write to the
- * shared storage can put an old record back, and its seal is still good. Only a number that is kept
- * outside that storage can reveal such a replay. Thread-safe.
+ * The highest version or serial number that this host has seen of each sealed record. Whoever can
+ * write to the shared storage can put an old record back, and its seal is still good. Only a number
+ * that is kept outside that storage can reveal such a replay. Thread-safe.
  */
 final class SerialMemory {
   private static final RecordKind KIND = new RecordKind("serial", 1);
   private static final Duration CENTURY = Duration.ofDays(36_500);
 
-  /** The most by which the serial numbers of two writes that cross each other may differ. */
-  private static final Duration CROSSING = Duration.ofMinutes(2);
-
   /**
-   * The highest serial number of a guest's record, with that record's host and first lease.
+   * What this host has seen of the records of one guest.
    *
-   * @param since when the guest came to that host
-   * @param floor the lowest serial number that a record of the guest's next host may have
+   * @param version the highest version; a record with a lower one is a replay
+   * @param epoch the highest epoch. It outlasts a restore of the storage, so that no later run gets
+   *     the epoch of a record that the restore has discarded
+   * @param formerSerial the highest serial number of a {@link FormerRecord}
    */
-  record Newest(long serial, String machine, Instant since, String lease, long lver, long floor) {
-    static Newest of(long serial, GuestRecord record) {
-      Optional<RecordedLease> first = record.leases().stream().findFirst();
-      return new Newest(
-          serial,
-          record.run().machine(),
-          record.run().since(),
-          first.map(RecordedLease::name).orElse(""),
-          first.map(RecordedLease::lver).orElse(Long.MAX_VALUE),
-          serial - TimeUnit.MICROSECONDS.convert(CROSSING));
-    }
+  record Seen(RecordVersion version, long epoch, long formerSerial) {}
 
-    /**
-     * Whether a record is older than this one. In a migration, the source's last write can overtake
-     * the destination's first write, which then lands last with the lower serial number. The
-     * version of the lease shows that the destination's record is the newer one all the same. The
-     * guest must also have come to that host later, because whoever can write to the storage can
-     * reset the version of a lease.
-     */
-    boolean outdates(GuestRecord record, long itsSerial) {
-      boolean isOfNextHost =
-          itsSerial >= floor
-              && !record.run().machine().equals(machine)
-              && record.run().since().isAfter(since)
-              && record.leases().stream()
-                  .anyMatch(it -> it.name().equals(lease) && it.lver() > lver);
-      return itsSerial < serial && !isOfNextHost;
-    }
-
-    private Fields noteWithFloor(long newFloor) {
-      return new Fields()
-          .put("machine", machine)
-          .put("since", since)
-          .put("lease", lease)
-          .put("lver", lver)
-          .put("floor", newFloor);
-    }
-  }
-
-  private final Path directory;
+  private final Optional<Path> directory;
   private final Records records;
 
-  /** Keeps the serial numbers in a directory on this host's own disk. */
-  SerialMemory(Path directory) {
-    this.directory = directory;
-    this.records = RecordDirectory.runtime(directory, 1024);
+  SerialMemory(Records records) {
+    this(records, Optional.empty());
   }
+
+  private SerialMemory(Records records, Optional<Path> directory) {
+    this.directory = directory;
+    this.records = records;
+  }
+
+  /** Keeps the numbers in a directory on this host's own disk, which is created when needed. */
+  static SerialMemory in(Path directory) {
+    return new SerialMemory(RecordDirectory.runtime(directory, 1024), Optional.of(directory));
+  }
+
+  // ---- the records of guests ----
+
+  /**
+   * Returns what this host has seen of a guest. A note counts only while this host has one of the
+   * keys under which it was made, because the thief of a key could have used up all epochs.
+   */
+  Seen seenOf(SealedFiles files, UUID guest) {
+    Optional<Fields> note = recall(files.cluster(), RecordName.PREFIX + guest);
+    if (note.isEmpty()) {
+      return new Seen(RecordVersion.NONE, 0, highest(files.cluster(), FormerRecord.nameOf(guest)));
+    }
+    try {
+      if (!Collections.disjoint(note.get().all("keys"), files.key().ids())) {
+        return new Seen(
+            RecordVersion.in(note.get()),
+            note.get().get("serial", Long::parseLong),
+            note.get().get("former", Long::parseLong));
+      }
+    } catch (DamagedRecordException e) {
+      // The next record that is accepted replaces the damaged note.
+    }
+    return new Seen(RecordVersion.NONE, 0, 0);
+  }
+
+  /** Remembers the version of a guest's record, unless a higher one is known. */
+  synchronized void remember(
+      SealedFiles files, UUID guest, RecordVersion version, long formerSerial) {
+    Seen seen = seenOf(files, guest);
+    Fields note =
+        Collections.max(List.of(version, seen.version()))
+            .putInto(new Fields())
+            .put("former", Math.max(formerSerial, seen.formerSerial()))
+            .putAll("keys", files.key().ids());
+    replace(
+        files.cluster(), RecordName.PREFIX + guest, Math.max(version.epoch(), seen.epoch()), note);
+  }
+
+  /** Forgets the versions of all guests' records, so that older records are accepted again. */
+  synchronized void forgetGuests() throws IOException {
+    for (String name : records.names(FormerRecord.PREFIX)) {
+      records.remove(name);
+    }
+    for (String name : records.names(RecordName.PREFIX)) {
+      try {
+        Fields note = records.read(name, KIND).orElseGet(Fields::new);
+        Fields rest =
+            RecordVersion.NONE
+                .putInto(new Fields())
+                .put("former", 0)
+                .putAll("keys", note.all("keys"))
+                .put("cluster", note.text("cluster"))
+                .put("serial", note.text("serial"));
+        records.replace(name, KIND.encode(rest));
+      } catch (DamagedRecordException e) {
+        records.remove(name);
+      }
+    }
+  }
+
+  // ---- offers and policies, which have serial numbers ----
 
   /** The lowest serial number that a record gets if it is written at this time. */
   private static long serialAt(Instant time) {
@@ -116,22 +146,13 @@ final class SerialMemory {
    * The highest serial number of a record; 0 if none was seen, or if its file on this host is lost.
    */
   private long highest(UUID cluster, String name) {
-    return newest(cluster, name).serial();
-  }
-
-  /** Returns what this host has noted of the record with the highest serial number. */
-  Newest newest(UUID cluster, String name) {
-    Fields note = recall(cluster, name).orElseGet(Fields::new);
     try {
-      return new Newest(
-          note.find("serial", Long::parseLong).orElse(0L),
-          note.find("machine").orElse(""),
-          note.find("since", Instant::parse).orElse(Instant.MAX),
-          note.find("lease").orElse(""),
-          note.find("lver", Long::parseLong).orElse(Long.MAX_VALUE),
-          note.find("floor", Long::parseLong).orElse(Long.MAX_VALUE));
+      return recall(cluster, name)
+          .orElseGet(Fields::new)
+          .find("serial", Long::parseLong)
+          .orElse(0L);
     } catch (DamagedRecordException e) {
-      return new Newest(0, "", Instant.MAX, "", Long.MAX_VALUE, Long.MAX_VALUE);
+      return 0;
     }
   }
 
@@ -159,27 +180,9 @@ final class SerialMemory {
   }
 
   /** Remembers a serial number, unless a higher one is known. */
-  void remember(UUID cluster, String name, long serial) {
-    raise(cluster, name, serial, new Fields());
-  }
-
-  /** Remembers a guest's record as the {@link Newest}, unless a higher serial number is known. */
-  void remember(UUID cluster, String name, long serial, GuestRecord record) {
-    Newest newest = Newest.of(serial, record);
-    raise(cluster, name, serial, newest.noteWithFloor(newest.floor()));
-  }
-
-  /** Remembers a record that was accepted below the highest serial number as the new floor. */
-  synchronized void rememberOvertaken(UUID cluster, String name, long serial) {
-    Newest newest = newest(cluster, name);
-    if (serial > newest.floor()) {
-      replace(cluster, name, newest.serial(), newest.noteWithFloor(serial));
-    }
-  }
-
-  private synchronized void raise(UUID cluster, String name, long serial, Fields content) {
+  synchronized void remember(UUID cluster, String name, long serial) {
     if (serial > highest(cluster, name)) {
-      replace(cluster, name, serial, content);
+      replace(cluster, name, serial, new Fields());
     }
   }
 
@@ -188,20 +191,13 @@ final class SerialMemory {
     byte[] note = KIND.encode(content.put("cluster", cluster).put("serial", serial));
     try {
       if (recall(cluster, name).filter(it -> Arrays.equals(KIND.encode(it), note)).isEmpty()) {
-        OpenDirectory.createWithParents(directory).close();
+        if (directory.isPresent()) {
+          OpenDirectory.createWithParents(directory.get()).close();
+        }
         records.replace(name, note);
       }
     } catch (IOException e) {
       // A full disk of this host must not switch failover off. The next read tries again.
-    }
-  }
-
-  /**
-   * Forgets the numbers of the records with this prefix, so that older records are accepted again.
-   */
-  void forget(String prefix) throws IOException {
-    for (String name : records.names(prefix)) {
-      records.remove(name);
     }
   }
 }

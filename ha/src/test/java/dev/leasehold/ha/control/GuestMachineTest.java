@@ -134,7 +134,7 @@ class GuestMachineTest {
         note.withEnding(
             Optional.of(GuestNote.Ending.unseen("web", RunId.ofPid(42), GuestNote.Cause.OPEN)));
     assertThat(decide().reason()).isEqualTo(GuestReason.CRASH_UNRECORDED);
-    assertThat(secondsUntil(Action.CANCEL_FAILOVER)).contains(30);
+    assertThat(secondsUntil(Action.RECORD_UNKNOWN_END)).contains(30);
   }
 
   // ---- the record and the leases must agree ----
@@ -401,6 +401,7 @@ class GuestMachineTest {
         Examination.Policies.DEFAULT,
         LeaseEvidence.of(run, hosts, states),
         false,
+        Optional.empty(),
         Optional.empty());
   }
 }

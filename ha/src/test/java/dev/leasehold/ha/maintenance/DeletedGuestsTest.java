@@ -75,7 +75,8 @@ class DeletedGuestsTest {
     assertThat(clean(DUE, _ -> false)).isEmpty();
 
     assertThat(store.records()).containsExactly(stopped);
-    assertThat(home.resolve("guests/withdrawn-" + WEB.uuid())).doesNotExist();
+    assertThat(home.resolve("guests"))
+        .isDirectoryNotContaining("glob:**/record-" + WEB.uuid() + "-*");
     assertThat(store.policy(WEB.uuid().toString()).isHaOff()).isTrue();
     store.keep(RUNNING, GuestArchive.EMPTY);
     assertThat(store.record(WEB.uuid())).contains(RUNNING);

@@ -31,6 +31,7 @@ import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -52,7 +53,6 @@ class GuestStoreTest {
   private final ClusterKey key = ClusterKey.generate();
   private GuestStore store;
   private GuestArchive archive;
-  private Path file;
 
   @BeforeEach
   void makeTheLockspace() throws IOException {
@@ -60,7 +60,6 @@ class GuestStoreTest {
     store = host("kvm1", key, CLUSTER);
     InputStream xml = new ByteArrayInputStream(XML.getBytes(StandardCharsets.UTF_8));
     archive = GuestArchive.of(Map.of(GuestArchive.RUNNING, xml));
-    file = leases.resolve("guests/guest-" + WEB.uuid());
   }
 
   /** The store as a host sees it, which has this key from now on. */
@@ -77,91 +76,16 @@ class GuestStoreTest {
         () -> Optional.of(cluster));
   }
 
-  /** Returns a run of the guest, which has come to its hosts in the order of their numbers. */
-  private static GuestRecord runOn(int host, long lver) {
-    GuestRecord.Run run = SampleRecords.on(host, true, WEB).run();
-    Instant since = SampleRecords.THEN.plusSeconds(host);
-    GuestRecord.RecordedLease lease = WEB.leases().getFirst();
-    return new GuestRecord(
-        WEB.guest(),
-        new GuestRecord.Run(
-            run.machine(),
-            run.host(),
-            run.member(),
-            run.watchdog(),
-            run.fireTimeout(),
-            run.id(),
-            since,
-            since,
-            false,
-            run.end(),
-            run.halt()),
-        List.of(new GuestRecord.RecordedLease(lease.name(), lease.disk(), lver)),
-        List.of(),
-        false,
-        Optional.empty(),
-        Optional.empty(),
-        Home.PRESENT_HOST);
-  }
-
-  @Test
-  void theRecordOfADestinationCountsAlthoughTheSourcesLastWriteHasOvertakenIt() throws IOException {
-    GuestStore destination = host("kvm2", key, CLUSTER);
-    GuestStore third = host("kvm3", key, CLUSTER);
-    destination.keep(runOn(2, 6), archive);
-    byte[] overtaken = Files.readAllBytes(file);
-    store.keep(runOn(1, 5), archive);
-    assertThat(third.record(WEB.uuid())).contains(runOn(1, 5));
-
-    Files.write(file, overtaken);
-
-    assertThat(store.record(WEB.uuid())).contains(runOn(2, 6));
-    assertThat(third.record(WEB.uuid())).contains(runOn(2, 6));
-
-    destination.keep(runOn(2, 6).ended(GuestRecord.End.ON_PURPOSE), archive);
-    assertThat(store.record(WEB.uuid())).isPresent();
-    Files.write(file, overtaken);
-    assertThat(store.record(WEB.uuid())).as("a replay after the next write").isEmpty();
-  }
-
-  @Test
-  void onlyARecentRecordOfAnotherHostWithALaterLeaseMayHaveALowerSerialNumber() {
-    long serial = 1_000_000_000;
-    SerialMemory.Newest seen = SerialMemory.Newest.of(serial, runOn(1, 5));
-
-    assertThat(seen.outdates(runOn(2, 6), serial - 1)).isFalse();
-    assertThat(seen.outdates(runOn(2, 5), serial - 1)).isTrue();
-    assertThat(seen.outdates(runOn(1, 6), serial - 1)).isTrue();
-    assertThat(seen.outdates(runOn(2, 6), serial - 120_000_001)).isTrue();
-  }
-
-  @Test
-  void aLeaseWhoseVersionWasResetAllowsNoReplayOfTheFormerHostsRecord() throws IOException {
-    store.keep(runOn(1, 6), archive);
-    byte[] former = Files.readAllBytes(file);
-    host("kvm2", key, CLUSTER).keep(runOn(2, 1), archive);
-    assertThat(store.record(WEB.uuid())).contains(runOn(2, 1));
-
-    Files.write(file, former);
-
-    assertThat(store.record(WEB.uuid())).isEmpty();
-  }
-
-  @Test
-  void ofTwoOvertakenRecordsTheEarlierOneCannotBeReplayed() throws IOException {
-    GuestStore destination = host("kvm2", key, CLUSTER);
-    destination.keep(runOn(2, 6), archive);
-    byte[] running = Files.readAllBytes(file);
-    destination.keep(runOn(2, 6).ended(GuestRecord.End.ON_PURPOSE), archive);
-    byte[] stopped = Files.readAllBytes(file);
-    store.keep(runOn(1, 5), archive);
-    Files.write(file, stopped);
-    assertThat(store.record(WEB.uuid())).isPresent();
-    assertThat(store.record(WEB.uuid())).as("when it is read again").isPresent();
-
-    Files.write(file, running);
-
-    assertThat(store.record(WEB.uuid())).isEmpty();
+  /** Returns the file with the highest epoch of a guest. */
+  private Path fileOf(GuestRecord guest) throws IOException {
+    try (Stream<Path> files = Files.list(leases.resolve("guests"))) {
+      return files
+          .flatMap(it -> RecordName.of(String.valueOf(it.getFileName())).stream())
+          .filter(it -> it.guest().equals(guest.uuid()) && it.role() == RecordName.Role.RECORD)
+          .max(Comparator.comparingLong(RecordName::epoch))
+          .map(it -> leases.resolve("guests").resolve(it.text()))
+          .orElseThrow();
+    }
   }
 
   @Test
@@ -222,10 +146,10 @@ class GuestStoreTest {
 
     fuzzHead(
         "guest",
-        "guest-" + WEB.uuid(),
+        String.valueOf(fileOf(WEB).getFileName()),
         1500,
         _ -> {
-          Files.deleteIfExists(hosts.resolve("kvm1/failover/serials/guest-" + WEB.uuid()));
+          Files.deleteIfExists(hosts.resolve("kvm1/failover/serials/record-" + WEB.uuid()));
           for (GuestRecord record : store.records()) {
             var _ = new DiskSuccession(record).refusal("web", domain);
             record.leases().forEach(lease -> new StoreAddress("/a").lease(lease.name()));
@@ -348,12 +272,12 @@ class GuestStoreTest {
     store.preparePolling(nanos::get);
     assertThat(store.records()).hasSize(2);
 
-    Files.delete(file);
+    Files.delete(fileOf(WEB));
     assertThat(store.records()).hasSize(2);
     assertThat(store.record(WEB.uuid())).isEmpty();
     assertThat(store.records()).containsExactly(db);
 
-    Files.delete(file.resolveSibling("guest-" + db.uuid()));
+    Files.delete(fileOf(db));
     assertThat(store.records()).containsExactly(db);
     nanos.addAndGet(RecordListing.INTERVAL.toNanos());
     assertThat(store.records()).isEmpty();
@@ -376,6 +300,7 @@ class GuestStoreTest {
     assertThat(store.records()).containsExactly(WEB);
     assertThat(store.kept(WEB.uuid()).orElseThrow().archive().xml(GuestArchive.RUNNING))
         .contains(XML.getBytes(StandardCharsets.UTF_8));
+    Path file = fileOf(WEB);
     byte[] whole = Files.readAllBytes(file);
     assertThat(new String(whole, StandardCharsets.ISO_8859_1))
         .doesNotContain("kvm1", "running.xml");
@@ -415,7 +340,10 @@ class GuestStoreTest {
     assertThat(store.records()).isEmpty();
 
     store.keep(WEB, archive);
-    Path renamed = Files.move(file, file.resolveSibling("guest-" + SampleRecords.uuid("db")));
+    Path file = fileOf(WEB);
+    Path renamed =
+        Files.move(
+            file, Path.of(file.toString().replace("" + WEB.uuid(), "" + SampleRecords.uuid("db"))));
     assertThat(store.records()).isEmpty();
     assertThat(store.survey().refused())
         .extracting(GuestStore.RefusedFile::path)
@@ -425,8 +353,9 @@ class GuestStoreTest {
   @Test
   void anOlderRecordThatIsPutBackIsRefusedAlsoAfterARestart() throws IOException {
     store.keep(WEB, archive);
+    Path file = fileOf(WEB);
     byte[] older = Files.readAllBytes(file);
-    store.keep(WEB.forgotten(), archive);
+    assertThat(store.amend(WEB, WEB.forgotten(), archive)).isTrue();
     byte[] newer = Files.readAllBytes(file);
     assertThat(host("kvm2", key, CLUSTER).records()).containsExactly(WEB.forgotten());
 
@@ -451,7 +380,7 @@ class GuestStoreTest {
 
   @Test
   void aPolicyThatIsPutBackOrRemovedStaysAsTheHostHasSeenItLast() throws IOException {
-    Path policy = file.resolveSibling("pause-web");
+    Path policy = leases.resolve("guests/pause-web");
     Policy off = Policy.DEFAULT.withHa(Optional.of(false));
     store.change("web", it -> it.withHa(Optional.of(true)));
     byte[] older = Files.readAllBytes(policy);
@@ -479,7 +408,7 @@ class GuestStoreTest {
     host("kvm2", key, CLUSTER).removeHost("m2");
     assertThat(store.policy("m2")).isEqualTo(Policy.DEFAULT);
 
-    Files.delete(file.resolveSibling("pause-m1"));
+    Files.delete(leases.resolve("guests/pause-m1"));
     ClusterKey both = key.withNewKey();
     assertThat(host("kvm1", both, CLUSTER).policy("m1").drained()).isTrue();
     assertThat(host("kvm1", both.withoutOldKey(), CLUSTER).policy("m1").drained()).isTrue();
@@ -519,7 +448,7 @@ class GuestStoreTest {
 
   @Test
   void anOlderOfferIsRefusedButNotTheOfferOfAHostWhoseClockWasSetBack() throws IOException {
-    Path offer = file.resolveSibling("host-m2");
+    Path offer = leases.resolve("guests/host-m2");
     GuestStore other = host("kvm2", key, CLUSTER);
     offer(other, "m2");
     byte[] older = Files.readAllBytes(offer);
@@ -556,6 +485,7 @@ class GuestStoreTest {
   @Test
   void afterATheftOfTheKeyNoRecordIsLeftAndNoOtherFileIsRemoved() throws IOException {
     store.keep(WEB, archive);
+    Path file = fileOf(WEB);
     Path other = Files.writeString(file.resolveSibling("other"), "not ours");
     GuestStore renewed = host("kvm1", ClusterKey.generate(), CLUSTER);
     assertThat(renewed.hasForeignKey(WEB.uuid())).isTrue();
@@ -612,11 +542,11 @@ class GuestStoreTest {
         RecordDirectory.onStorage(Path.of(store.directory()), SealedFiles.MAX_BYTES);
     SealedFiles command = new SealedFiles(directory, key, CLUSTER);
     ClusterKey both = key.withNewKey();
-    String name = "guest-" + WEB.uuid();
     store.keep(WEB, archive);
+    String name = String.valueOf(fileOf(WEB).getFileName());
 
     SealedFiles.Unsealed read = command.read(name).orElseThrow();
-    store.keep(WEB.forgotten(), archive);
+    store.keep(WEB.withoutHa(), archive);
     assertThat(command.stage(name, read, both)).as("written since it was read").isFalse();
 
     assertThat(command.stage(name, command.read(name).orElseThrow(), both)).isTrue();
@@ -630,7 +560,7 @@ class GuestStoreTest {
   /** A start is refused if reading or withdrawing the record of its guest fails. */
   @Test
   void aDirectoryOrALinkInTheWayCountsAsNoRecord() throws IOException {
-    Files.createDirectories(file);
+    Files.createDirectories(leases.resolve("guests/record-" + WEB.uuid() + "-1-00000000"));
     assertThat(store.record(WEB.uuid())).isEmpty();
     store.withdraw(WEB.uuid());
 

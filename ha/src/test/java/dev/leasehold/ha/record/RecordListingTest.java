@@ -19,7 +19,7 @@ class RecordListingTest {
   @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
   void aDaemonDoesNotWaitForASlowChangeMarkAndMarksALaterChangeAgain() throws InterruptedException {
     RecordListing listing = new RecordListing(new SlowWrites());
-    listing.reuse(() -> 0);
+    listing.reuse(() -> 0, new BackgroundMark());
 
     listing.announceChange();
     begun.acquire();

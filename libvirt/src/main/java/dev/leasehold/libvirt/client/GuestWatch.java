@@ -56,6 +56,8 @@ public final class GuestWatch implements Libvirt.Listener {
   public enum Ending {
     /** The guest has powered off, or a command of libvirt has ended it. */
     INTENDED,
+    /** The process was the source of a migration that libvirt has completed. */
+    MIGRATED,
 
     /** The last start of the guest has failed. That may have been the start of a later process. */
     START_FAILED,

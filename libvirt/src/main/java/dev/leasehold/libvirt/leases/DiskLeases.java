@@ -85,6 +85,12 @@ public final class DiskLeases implements AutoCloseable {
     default void arrives(Guest guest) {}
 
     /**
+     * The destination of a migration has the guest's migration lease, and QEMU has not been
+     * executed yet. A failure refuses the migration, and the guest keeps running on its source.
+     */
+    default void beforeArrival(Guest guest) throws LeaseFailure {}
+
+    /**
      * A guest is about to boot or to be restored, and has no lease yet. Neither a revert nor a
      * migration counts. A failure refuses the start.
      */
@@ -282,6 +288,8 @@ public final class DiskLeases implements AutoCloseable {
       holder.start(status.get(), inherited);
       if (isWitnessed && keepsRecords()) {
         callListener(guest, () -> startListener.beforeExec(guest, status.get()));
+      } else if (!isLocal && status.get().is(Operation.MIGRATION_IN) && keepsRecords()) {
+        callListener(guest, () -> startListener.beforeArrival(guest));
       }
     } finally {
       holders.releaseUnclaimed(inherited);

@@ -3,6 +3,8 @@ package dev.leasehold.simulator.failover;
 
 import dev.leasehold.lease.Member;
 import dev.leasehold.simulator.kernel.Dice;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.EnumSet;
 import java.util.Map;
 import java.util.Optional;
@@ -19,6 +21,8 @@ final class FailoverHost {
   private final long memory;
   private final HostFiles files;
   private final LocalDisk notes = new LocalDisk();
+  private final LocalDisk seenRecords = new LocalDisk();
+  private final Duration clockError;
   private final Set<Trait> traits = EnumSet.noneOf(Trait.class);
   private Optional<SimDaemon> daemon = Optional.empty();
   private final Map<Long, Member> selves = new TreeMap<>();
@@ -52,6 +56,7 @@ final class FailoverHost {
 
   FailoverHost(World world, int id, String name, boolean hasWatchdog, long memory, Dice dice) {
     this.world = world;
+    this.clockError = world.driver().clockError();
     this.id = id;
     this.hostId = id;
     this.name = name;
@@ -103,6 +108,16 @@ final class FailoverHost {
   /** The definitions and the firmware state on the host's own disk. */
   HostFiles files() {
     return files;
+  }
+
+  /** The time of day by this host's clock. */
+  Instant now() {
+    return world.now().plus(clockError);
+  }
+
+  /** What the host remembers of the shared records, as its defence against replays. */
+  LocalDisk seenRecords() {
+    return seenRecords;
   }
 
   /** The controllers' notes on the host's own disk. */

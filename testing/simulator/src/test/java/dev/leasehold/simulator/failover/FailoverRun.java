@@ -3,8 +3,8 @@ package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.ha.record.FirmwareKind;
+import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
-import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.simulator.disk.DiskFaults;
@@ -24,7 +24,8 @@ import java.util.function.Predicate;
  * A {@link World} of two to four hosts that a seed drives. An administrator starts, stops,
  * migrates, backs up, redefines and forgets guests, and removes their lease files; the guests
  * change their firmware state, QEMU crashes, daemons are restarted, and hosts lose their power,
- * their storage, or stand still. Then all faults end, except that one host may stay dead.
+ * their storage, or stand still. Clocks differ by minutes, and writes of records land late. Then
+ * all faults end, except that one host may stay dead.
  *
  * <p>With a negative seed, the storage is also slow from the first start of a guest to the end.
  */
@@ -213,21 +214,27 @@ public final class FailoverRun implements World.Driver {
   }
 
   @Override
-  public long delayOfWrite(FailoverHost host, Vm guest) {
+  public Optional<World.LateWrite> lateWrite(FailoverHost host, Vm guest) {
     if (!dice.chance(ambushChance / 2)) {
-      return 0;
+      return Optional.empty();
     }
     long delay = dice.between(0, dice.pick(List.of(3, 30, 200)) * SECOND);
-    world.log(host, "its write of the record of " + guest + " waits for " + delay / SECOND + " s");
+    world.log(host, "its write to a file of " + guest + " waits for " + delay / SECOND + " s");
     for (int i = dice.below(3); i > 0; i--) {
       scheduler.after(dice.between(0, Math.min(delay, 10 * SECOND)), () -> command(guest));
     }
-    return delay;
+    return Optional.of(new World.LateWrite(delay, dice.chance(0.25)));
   }
 
   @Override
-  public int staleListings(Dice ofHost) {
-    return ofHost.pick(List.of(2, 20));
+  public boolean losesChangeMarks(Dice ofHost) {
+    return ofHost.chance(0.5);
+  }
+
+  @Override
+  public Duration clockError() {
+    long limit = dice.pick(List.of(0, 2, 300));
+    return Duration.ofSeconds(dice.between(-limit, limit + 1));
   }
 
   @Override
@@ -302,14 +309,7 @@ public final class FailoverRun implements World.Driver {
     if (dice.chance(0.5)) {
       world.count("forget");
       guest.isForgotten();
-      world
-          .records()
-          .kept(guest.uuid())
-          .ifPresent(
-              it ->
-                  world
-                      .records()
-                      .put(new RecordWithArchive(it.record().forgotten(), it.archive())));
+      world.records().amend(guest.uuid(), GuestRecord::forgotten);
     } else if (lastHost.isPresent()) {
       world.count("undefine");
       lastHost.get().log("virsh undefine " + guest);

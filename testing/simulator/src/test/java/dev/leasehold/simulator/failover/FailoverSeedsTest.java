@@ -51,7 +51,9 @@ class FailoverSeedsTest {
               "firmware: the last recorded",
               "fenced: MARKED",
               "reset: watchdog",
-              "write over an unseen record");
+              "arrival: recorded by its host",
+              "arrival: recorded by another host",
+              "write that does not count");
     }
   }
 

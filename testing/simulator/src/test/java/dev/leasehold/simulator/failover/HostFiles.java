@@ -69,7 +69,7 @@ final class HostFiles implements LocalDefinitions {
     definitions.put(
         guest,
         new Defined(
-            definition, world.now(), defined(guest).filter(Defined::hasAutostart).isPresent()));
+            definition, host.now(), defined(guest).filter(Defined::hasAutostart).isPresent()));
     version++;
   }
 
@@ -89,7 +89,7 @@ final class HostFiles implements LocalDefinitions {
   }
 
   void writeFirmware(UUID guest, FirmwareKind kind, int value) {
-    firmwareOf(guest).put(kind, new FirmwareFile(value, world.now()));
+    firmwareOf(guest).put(kind, new FirmwareFile(value, host.now()));
   }
 
   /** Removes the firmware state of a guest, as libvirt does together with its last definition. */

@@ -29,7 +29,6 @@ final class Qemu {
   private boolean hasConnectedAgent;
   private boolean isRecorded;
   private boolean hasStartedUnrecorded;
-  private boolean hasMigrated;
   private boolean wasToldToStop;
   private End end = End.NONE;
   private Optional<Map<FirmwareKind, HostFiles.FirmwareFile>> inMemoryOnly = Optional.empty();
@@ -159,11 +158,6 @@ final class Qemu {
     return hasStartedUnrecorded;
   }
 
-  /** Whether the guest has migrated into this process, and the storage has no record of that. */
-  boolean hasArrivedUnrecorded() {
-    return hasMigrated && guest().stored().filter(this::isOf).isEmpty();
-  }
-
   /** The firmware state that a migration has brought, until the CPUs start here. */
   Optional<Map<FirmwareKind, HostFiles.FirmwareFile>> inMemoryOnly() {
     return inMemoryOnly;
@@ -177,9 +171,8 @@ final class Qemu {
   }
 
   void startCpus(Vm.Start how) {
-    hasMigrated = how == Vm.Start.MIGRATION;
     hasStartedUnrecorded =
-        !hasMigrated
+        how != Vm.Start.MIGRATION
             && guest().stored().filter(this::isOf).isEmpty()
             && (leases.isEmpty() || guest().stored().flatMap(it -> it.guest().unfit()).isPresent());
     inMemoryOnly = Optional.empty();
@@ -210,6 +203,11 @@ final class Qemu {
   /** Whether the host was reset before its daemon had learned how this process has ended. */
   boolean hasEndedUnnoticed() {
     return daemon.libvirt().isUnnoticed(this) && !host.daemon().equals(Optional.of(daemon));
+  }
+
+  /** Whether the process has released its leases, and its host has died with the cause. */
+  boolean hasLostItsCause() {
+    return end != End.NONE && (host.isPermanentlyDead() || hasEndedUnnoticed());
   }
 
   /** Words for the statistics, if the guest is restarted on a host after this process. */

@@ -354,6 +354,8 @@ public final class Scenario implements World.Driver {
       case "record is unwritable" -> guest.traits().add(Vm.Trait.UNWRITABLE_RECORD);
       case "record is writable" -> guest.traits().remove(Vm.Trait.UNWRITABLE_RECORD);
       case "record is damaged" -> world.records().damage(guest.uuid());
+      case "record is copied" -> world.records().copy(guest.uuid());
+      case "record is put back" -> world.records().putBack(guest.uuid());
       case "record is removed" -> world.records().remove(guest.uuid());
       default -> throw new IllegalArgumentException("a guest cannot: " + what);
     }
@@ -448,7 +450,7 @@ public final class Scenario implements World.Driver {
   }
 
   private void leasehold(FailoverHost host, String command, List<String> operands) {
-    SharedRecords.Content records = world.records();
+    Share records = world.records();
     Optional<Vm> guest =
         operands.stream().filter(guests::containsKey).findFirst().map(it -> definition(it).guest());
     String subject = guest.map(it -> it.uuid().toString()).orElse(host.machine());
@@ -460,11 +462,10 @@ public final class Scenario implements World.Driver {
       records.change(
           subject, it -> it.withPause(world.now().plusSeconds(Long.parseLong(operands.getLast()))));
     } else if (operands.contains("--forget")) {
-      RecordWithArchive kept = records.kept(guest.orElseThrow().uuid()).orElseThrow();
       override(
           host,
           guest.orElseThrow(),
-          () -> records.put(new RecordWithArchive(kept.record().forgotten(), kept.archive())));
+          () -> records.amend(guest.orElseThrow().uuid(), GuestRecord::forgotten));
     } else if (operands.contains("--firmware")) {
       FirmwareChoice choice = FirmwareChoice.valueOf(operands.getLast().toUpperCase(Locale.ROOT));
       override(
@@ -538,10 +539,7 @@ public final class Scenario implements World.Driver {
     }
     world
         .records()
-        .put(
-            new RecordWithArchive(
-                kept.record().fetchedBy(host.machine(), host.toString(), local, home),
-                kept.archive()));
+        .amend(guest.uuid(), it -> it.fetchedBy(host.machine(), host.toString(), local, home));
   }
 
   /** Does what {@code drain --cold} does before it shuts a guest down. */

@@ -65,7 +65,7 @@ final class SimControllers implements Ports.DaemonPort {
     this.world = world;
     this.daemon = daemon;
     this.host = daemon.host();
-    this.records = new SharedRecords(world, host, storage, dice, () -> hasEnded);
+    this.records = new SharedRecords(world, daemon, storage, dice, () -> hasEnded);
     Ports ports =
         new Ports(
             new Ports.Settings(
@@ -76,7 +76,7 @@ final class SimControllers implements Ports.DaemonPort {
                 Duration.ofMinutes(3),
                 Duration.ofMinutes(host.traits().contains(FailoverHost.Trait.START_DELAY) ? 1 : 0),
                 List.copyOf(host.selves().values())),
-            new AgreedClock(),
+            new HostClock(),
             daemon.tasks(),
             action -> daemon.spawn("action", action::run),
             daemon.watch(),
@@ -95,8 +95,8 @@ final class SimControllers implements Ports.DaemonPort {
     }
   }
 
-  /** The host's own clocks, with the time of day on which all hosts agree. */
-  private final class AgreedClock implements Clock {
+  /** The host's own clocks. */
+  private final class HostClock implements Clock {
     @Override
     public long monotonicSeconds() {
       return daemon.clock().monotonicSeconds();
@@ -109,7 +109,7 @@ final class SimControllers implements Ports.DaemonPort {
 
     @Override
     public Instant wallTime() {
-      return world.now();
+      return host.now();
     }
   }
 
@@ -264,7 +264,7 @@ final class SimControllers implements Ports.DaemonPort {
   public void report(GuestEvent event) {
     String name =
         switch (event.kind()) {
-          case CRASHED, RESTARTED, MOVED, ENDED -> "guest_" + event.kind();
+          case CRASHED, RESTARTED, MOVED -> "guest_" + event.kind();
           case AUTOSTART_SKIPPED -> event.kind().name();
         };
     // How long a guest was down depends on the seed, so only a bound that is false is logged.

@@ -168,7 +168,12 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
       throw new IOException("the migration cannot begin");
     }
     requireFreeName(source.definition());
-    byHand(source.guest(), () -> migrate(source, isPersistent, last));
+    source.guest().migrates(1);
+    try {
+      migrate(source, isPersistent, last);
+    } finally {
+      source.guest().migrates(-1);
+    }
   }
 
   /**
@@ -210,58 +215,75 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
   private void migrate(Qemu source, boolean isPersistent, MigrationStep last)
       throws IOException, LeaseException {
+    if (last == MigrationStep.OFFER) {
+      switchOver(source);
+      return;
+    }
+    Vm guest = source.guest();
+    Qemu qemu = create(source.definition(), Qemu.Phase.ARRIVING);
+    guest.getsProcess(qemu, Vm.Start.MIGRATION);
+    run(
+        qemu,
+        () -> {
+          daemon.gate(qemu, gate -> gate.arrives(qemu.named()));
+          daemon.gateWithHa(qemu, gate -> gate.beforeArrival(qemu.named()));
+          if (!source.runs() || !qemu.process().alive()) {
+            throw new IOException("the migration has failed");
+          }
+          try {
+            takeOver(source, qemu, isPersistent);
+          } finally {
+            // After a failure, an administrator kills the paused source, as the daemon advises.
+            if (last != MigrationStep.SHARE) {
+              source.end(guest.lastRun().equals(Optional.of(qemu)) ? End.MIGRATED : End.CRASHED);
+            }
+          }
+        });
+    world.count("migration");
+    world.driver().ambush(host, guest);
+    if (last != MigrationStep.EXIT) {
+      int count = last == MigrationStep.CONVERSION ? 1 : guest.disks().size();
+      daemon.spawn("conversion", () -> convert(qemu, guest.disks().subList(0, count)));
+    }
+  }
+
+  /** Stops the CPUs of the source of a migration, which then offers its leases. */
+  private static void switchOver(Qemu source) {
     SimDaemon from = source.host().daemon().orElseThrow();
+    source.enter(Qemu.Phase.LEAVING);
+    List<ResourceId> leases = source.guest().disks().stream().map(it -> it.lease().id()).toList();
+    from.spawn(
+        "offer",
+        () -> from.manager().leases().convertAll(source.holder(), leases, HoldMode.SHARED));
+  }
+
+  private void takeOver(Qemu source, Qemu qemu, boolean isPersistent)
+      throws IOException, LeaseException {
     Vm guest = source.guest();
     Map<FirmwareKind, HostFiles.FirmwareFile> state =
         source.inMemoryOnly().orElse(Map.copyOf(source.host().files().firmwareOf(guest.uuid())));
     boolean isSuspended = source.phase() == Qemu.Phase.SUSPENDED;
-
-    source.enter(Qemu.Phase.LEAVING);
-    guest.isTakenInHand();
-    List<ResourceId> leases = guest.disks().stream().map(it -> it.lease().id()).toList();
-    from.spawn(
-        "offer",
-        () -> from.manager().leases().convertAll(source.holder(), leases, HoldMode.SHARED));
-    if (last == MigrationStep.OFFER) {
-      return;
-    }
+    switchOver(source);
     world.driver().ambush(source.host(), guest);
-    try {
-      Qemu qemu = create(source.definition(), Qemu.Phase.ARRIVING);
-      qemu.guest().getsProcess(qemu, Vm.Start.MIGRATION);
-      run(
-          qemu,
-          () -> {
-            daemon.gate(qemu, gate -> gate.arrives(qemu.named()));
-            acquire(
-                qemu,
-                HoldMode.SHARED,
-                AcquireOptions.DEFAULT.with(AcquireOptions.Choice.OFFERED).waitingUpTo(HANDOVER));
-            // This check stands for the migration lease, which keeps other starts off the disks.
-            if (!guest.lastRun().equals(Optional.of(source))) {
-              throw new IOException("the guest has been started elsewhere");
-            }
-            if (!isSuspended) {
-              finishStart(qemu, Vm.Start.MIGRATION);
-            }
-            if (isPersistent) {
-              host.files().define(source.definition());
-            }
-            if (isSuspended) {
-              qemu.arrivesSuspended(state);
-            } else {
-              startCpusAfterMigration(qemu, state);
-            }
-          });
-      world.count("migration");
-      if (last != MigrationStep.EXIT) {
-        int count = last == MigrationStep.CONVERSION ? 1 : leases.size();
-        daemon.spawn("conversion", () -> convert(qemu, guest.disks().subList(0, count)));
-      }
-    } finally {
-      if (last != MigrationStep.SHARE) {
-        source.end(End.ON_PURPOSE);
-      }
+    world.driver().ambush(host, guest);
+    acquire(
+        qemu,
+        HoldMode.SHARED,
+        AcquireOptions.DEFAULT.with(AcquireOptions.Choice.OFFERED).waitingUpTo(HANDOVER));
+    // This check stands for the migration lease, which keeps other starts off the disks.
+    if (!guest.lastRun().equals(Optional.of(source))) {
+      throw new IOException("the guest has been started elsewhere");
+    }
+    if (!isSuspended) {
+      finishStart(qemu, Vm.Start.MIGRATION);
+    }
+    if (isPersistent) {
+      host.files().define(source.definition());
+    }
+    if (isSuspended) {
+      qemu.arrivesSuspended(state);
+    } else {
+      startCpusAfterMigration(qemu, state);
     }
   }
 
@@ -431,7 +453,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
             host.toString(),
             guest.pid(),
             qemu.id().startTicks(),
-            world.now(),
+            host.now(),
             "");
     for (Vm.Disk disk : qemu.guest().disks()) {
       try {
@@ -470,14 +492,19 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   private void hasExited(Qemu qemu) {
     processes.remove(qemu);
     unnoticed.add(qemu);
-    GuestWatch.Ending byLibvirt =
-        qemu.phase() == Qemu.Phase.STARTING
-            ? GuestWatch.Ending.START_FAILED
-            : GuestWatch.Ending.INTENDED;
+    qemu.guest().hasEnded(qemu);
     endings.put(
-        qemu.named().pid(), qemu.ending() == End.CRASHED ? GuestWatch.Ending.CRASHED : byLibvirt);
+        qemu.named().pid(),
+        switch (qemu.ending()) {
+          case CRASHED -> GuestWatch.Ending.CRASHED;
+          case MIGRATED -> GuestWatch.Ending.MIGRATED;
+          default ->
+              qemu.phase().compareTo(Qemu.Phase.RUNNING) < 0
+                  ? GuestWatch.Ending.START_FAILED
+                  : GuestWatch.Ending.INTENDED;
+        });
     if (watched.remove(qemu) || qemu.phase().compareTo(Qemu.Phase.RUNNING) >= 0) {
-      exits.add(new Exit(SimGuestProcess.of(world, qemu), world.now()));
+      exits.add(new Exit(SimGuestProcess.of(world, qemu), host.now()));
     }
     if (host.daemon().isPresent() && host.files().defined(qemu.guest().uuid()).isEmpty()) {
       host.files().removeFirmware(qemu.guest());
@@ -526,7 +553,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     if (qemu.process().alive()) {
       watched.add(qemu);
     } else {
-      exits.add(new Exit(process, world.now()));
+      exits.add(new Exit(process, host.now()));
     }
   }
 

@@ -41,14 +41,15 @@ import java.util.stream.Stream;
  *       wrote last. If the host that has them may have died since, the last recorded state is
  *       enough.
  *   <li>{@code stays-down}: a guest that should run does so in the end, if a host has room for it
- *       and it has no {@link #excuse}. A backup, or a start by hand that fails before the guest has
- *       run, changes nothing in that.
+ *       and it has no {@link #excuse}. A backup, a migration, or a start by hand that fails before
+ *       the guest has run, changes nothing in that. If the cause of its end was lost with a host,
+ *       an alarm is enough.
  *   <li>{@code was-written}: no failover starts a guest whose disk a command has had for itself.
  *   <li>{@code lost-definition}: a daemon undefines a guest only on a host that a failover has left
  *       or tried, and never where the guest runs. It also undefines a namesake that has never run,
  *       while the guest with those disks is being restarted.
- *   <li>{@code leftover}: a host that has lost a guest in a failover does not keep its unchanged
- *       definition.
+ *   <li>{@code leftover}: a host that has recorded a guest, and has lost it in a failover, does not
+ *       keep its unchanged definition.
  *   <li>{@code wrong-home}: a record changes the guest's home exactly if a person has moved the
  *       guest off a host that is not drained.
  * </ul>
@@ -58,7 +59,7 @@ final class Vm {
   private enum Intent {
     RUNS,
     STOPPED,
-    /** A start or a migration by hand has failed, or a stop has not reached the storage yet. */
+    /** A start by hand has failed, or a stop has not reached the storage yet. */
     OPEN
   }
 
@@ -102,8 +103,8 @@ final class Vm {
   private Intent intent = Intent.STOPPED;
   private Optional<Qemu> last = Optional.empty();
 
-  /** Whether a restart has failed since the last run. It may have left its record behind. */
-  private boolean hasFailedRestart;
+  /** The processes that have ended since the last run began, that run and failed starts alike. */
+  private final List<Qemu> ended = new ArrayList<>();
 
   /** How many hosts hold, or have held and still use, the claim to restart this guest. */
   private int claims;
@@ -329,15 +330,12 @@ final class Vm {
 
   private boolean mayBeOlder(int found, FirmwareKind kind) {
     Qemu before = last.orElseThrow();
-    boolean isLastRecorded =
-        found == recorded.getOrDefault(kind, 0)
-            || world.records().wasSetBack(uuid)
-            || hasLostRecord;
+    boolean isLastRecorded = found == recorded.getOrDefault(kind, 0) || hasLostRecord;
     // No host can know of a run that has left neither a record nor its name in the leases.
     boolean isTraceless =
-        !namedAsWriter.contains(before) && stored().filter(before::isOf).isEmpty();
-    boolean isRescued =
-        withOpenFirmware.equals(last) && !hasLostRecord && !world.records().wasSetBack(uuid);
+        !namedAsWriter.contains(before)
+            && stored().filter(it -> before.isOf(it) && !it.run().isArrival()).isEmpty();
+    boolean isRescued = withOpenFirmware.equals(last) && !hasLostRecord;
     if (before.host().mayHaveDiedSince(writtenAt)) {
       return isLastRecorded || Integer.valueOf(found).equals(recordedAtStart.get(kind));
     }
@@ -418,15 +416,17 @@ final class Vm {
       if (wasWritten) {
         scheduler.fail("was-written", qemu + " is restarted");
       }
-      last.filter(old -> !old.host().equals(qemu.host()) && takenFrom.filter(old::isOf).isPresent())
+      last.filter(
+              old ->
+                  !old.host().equals(qemu.host())
+                      && takenFrom.filter(it -> old.isOf(it) && !it.run().isArrival()).isPresent())
           .ifPresent(old -> old.defined().ifPresent(it -> leftovers.put(old.host(), it)));
       world.count("restart " + last.map(old -> old.kindOfRestartOn(qemu.host())).orElse("of none"));
       restartedAt.removeIf(at -> scheduler.now() - at >= 3600 * World.SECOND);
       if (last.filter(old -> old.ending() == End.CRASHED && !old.hasEndedUnnoticed()).isPresent()) {
         restartedAt.add(scheduler.now());
       }
-      // A late write puts an older count of restarts back.
-      if (restartedAt.size() > GuestRecord.MAX_RESTARTS && !world.records().wasSetBack(uuid)) {
+      if (restartedAt.size() > GuestRecord.MAX_RESTARTS) {
         scheduler.fail("too-often", qemu + " is restart " + restartedAt.size());
       }
     }
@@ -434,7 +434,7 @@ final class Vm {
     reportedDownAt = Optional.empty();
     last = Optional.of(qemu);
     intent = Intent.RUNS;
-    hasFailedRestart = false;
+    ended.clear();
     recordedAtStart = Map.of();
     mayHaveLostEvidence = false;
     wasWritten = false;
@@ -447,7 +447,12 @@ final class Vm {
     leftovers.remove(qemu.host());
   }
 
-  /** A person begins to start or to migrate the guest. */
+  /** A migration begins or ends. It changes nothing in what is expected of the guest. */
+  void migrates(int change) {
+    commands += change;
+  }
+
+  /** A person begins to start the guest. */
   void commandBegins() {
     commands++;
     interventions++;
@@ -499,10 +504,9 @@ final class Vm {
   boolean isRecordedAsRunning() {
     return commands == 0
         && claims == 0
-        && !world.records().wasSetBack(uuid)
         && running()
             .flatMap(qemu -> stored().filter(qemu::isOf))
-            .filter(it -> it.run().end() == End.NONE)
+            .filter(it -> it.run().end() == End.NONE && !it.run().isArrival())
             .isPresent();
   }
 
@@ -550,13 +554,13 @@ final class Vm {
   /** Whether a daemon reports the guest as down, for a reason that only a person can judge. */
   boolean awaitsPerson() {
     Set<GuestReason> doubts = EnumSet.of(GuestReason.TOO_OFTEN, GuestReason.RECORD_UNFIT);
-    // A late write can replace the record that explained the leases of a failed restart.
-    if (mayHaveLostEvidence || world.records().wasSetBack(uuid)) {
+    if (mayHaveLostEvidence) {
       doubts.addAll(
           Set.of(GuestReason.DISKS_USED, GuestReason.DISKS_CHANGING, GuestReason.LOST_UNRECORDED));
     }
-    if (last.filter(Qemu::hasArrivedUnrecorded).isPresent()) {
-      doubts.add(GuestReason.LOST_UNRECORDED);
+    if (mayHaveLostEvidence || ended.stream().anyMatch(Qemu::hasLostItsCause)) {
+      // If the host has died between two releases, that looks like the removal of a disk.
+      doubts.addAll(Set.of(GuestReason.CAUSE_UNKNOWN, GuestReason.DISKS_CHANGING));
     }
     if (stored().filter(it -> isSetBack(it.run().member())).isPresent()) {
       doubts.add(GuestReason.OVERDUE);
@@ -583,16 +587,18 @@ final class Vm {
         .anyMatch(it -> it.hostId() == host.hostId() && it.generation() < host.generation());
   }
 
-  /** A migration or a start by hand has come so far that its failure counts as a stop. */
+  /** A start by hand has come so far that its failure counts as a stop. */
   void isTakenInHand() {
     intent = Intent.OPEN;
   }
 
-  /** A failed start may have replaced the record, which its host must then put back. */
+  void hasEnded(Qemu qemu) {
+    ended.add(qemu);
+  }
+
   void restartHasFailed(int interventionsBefore) {
     // A restart that a person has overtaken takes versions of the leases that no record explains.
     mayHaveLostEvidence |= interventions != interventionsBefore;
-    hasFailedRestart = true;
   }
 
   /** {@code leasehold guests --forget} also resets the count of restarts. */
@@ -681,24 +687,7 @@ final class Vm {
     if (stored().filter(qemu::isOf).isEmpty() && qemu.hasStartedUnrecorded()) {
       return Optional.of("it was started while its host could not write its record");
     }
-    if (qemu.hasArrivedUnrecorded() && (qemu.ending() != End.NONE || mayHaveLostEvidence)) {
-      return Optional.of("its leases were released or reused before its arrival was recorded");
-    }
-    if (stored().isEmpty()) {
-      return Optional.of("its record was removed").filter(_ -> hasLostRecord);
-    }
-    GuestRecord record = stored().orElseThrow();
-    if (!qemu.isOf(record) && hasFailedRestart && !record.tried()) {
-      return Optional.of("a start failed, and its host could not put the record back");
-    }
-    if (!qemu.isOf(record) && world.records().wasSetBack(uuid)) {
-      return Optional.of("a late write has replaced its record");
-    }
-    return qemu.ending() != End.NONE
-            && record.run().end() == End.NONE
-            && (qemu.host().isPermanentlyDead() || qemu.hasEndedUnnoticed())
-        ? Optional.of("its host died before it had recorded the end")
-        : Optional.empty();
+    return Optional.of("its record was removed").filter(_ -> stored().isEmpty() && hasLostRecord);
   }
 
   String describe() {

@@ -40,14 +40,19 @@ final class World implements AutoCloseable {
     /** A host begins something. Races need a fault or a command at that very moment. */
     default void ambush(FailoverHost host, Vm guest) {}
 
-    /** For how long a write of a guest's record waits for the file system, in nanoseconds. */
-    default long delayOfWrite(FailoverHost host, Vm guest) {
-      return 0;
+    /** Decides whether a write or a removal of one of a guest's files lands late. */
+    default Optional<LateWrite> lateWrite(FailoverHost host, Vm guest) {
+      return Optional.empty();
     }
 
-    /** For how many seconds a daemon's listing of the records may be out of date. */
-    default int staleListings(Dice dice) {
-      return 0;
+    /** Whether a daemon's change marks are lost, so that other hosts see its writes late. */
+    default boolean losesChangeMarks(Dice dice) {
+      return false;
+    }
+
+    /** By how much the clock of a new host is ahead. */
+    default Duration clockError() {
+      return Duration.ZERO;
     }
 
     /** Whether QEMU fails while it starts. */
@@ -61,6 +66,13 @@ final class World implements AutoCloseable {
     /** The controllers of a host have finished a round. */
     default void afterRound(GuestScheduler controllers) {}
   }
+
+  /**
+   * A write that lands after a delay in nanoseconds, whatever has become of its host.
+   *
+   * @param isGivenUp whether the writer gets an error at once, as on a soft mount
+   */
+  record LateWrite(long delay, boolean isGivenUp) {}
 
   /**
    * The settings of all hosts.
@@ -78,7 +90,7 @@ final class World implements AutoCloseable {
   private final DiskFaults faults;
   private final SimDisk disk;
   private final StoreAddress store = new StoreAddress("/nas1/leases");
-  private final SharedRecords.Content records = new SharedRecords.Content();
+  private final Share records = new Share(this);
   private final List<FailoverHost> hosts = new ArrayList<>();
   private final List<Vm> guests = new ArrayList<>();
   private final Map<String, Integer> counts = new TreeMap<>();
@@ -172,7 +184,7 @@ final class World implements AutoCloseable {
     return guests;
   }
 
-  SharedRecords.Content records() {
+  Share records() {
     return records;
   }
 
@@ -181,7 +193,7 @@ final class World implements AutoCloseable {
     return guests.stream().filter(guest -> guest.uuid().equals(uuid)).findFirst().orElseThrow();
   }
 
-  /** The time of day, on which all hosts agree. */
+  /** The true time of day. Each host has its own: {@link FailoverHost#now}. */
   Instant now() {
     return Instant.ofEpochSecond(1_700_000_000L, scheduler.now());
   }

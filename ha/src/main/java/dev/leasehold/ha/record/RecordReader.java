@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.record;
+
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.ha.record.GuestRecord.Run;
+import dev.leasehold.ha.record.RecordName.Role;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/**
+ * Finds the newest record among the files of a guest: the highest {@link RecordVersion} in the
+ * highest epoch that a name has.
+ *
+ * <p><b>A host that cannot know a record to be the newest refuses it.</b> That is so if any file of
+ * the highest epoch is damaged or forged, or if this host or another one has seen a higher version.
+ * It never falls back to an older file. Thread-safe; blocks on storage.
+ */
+final class RecordReader {
+  static final RecordKind SEEN_KIND = new RecordKind("seen", 1);
+
+  /** The field with the highest serial number of a {@link FormerRecord} that a record replaces. */
+  static final String REPLACED_SERIAL = "replaced_serial";
+
+  /** How often a guest's files are listed while one of them vanishes before it is read. */
+  private static final int MAX_LISTINGS = 4;
+
+  private final Records directory;
+  private final SerialMemory memory;
+  private volatile boolean heedsOtherHosts = true;
+
+  /**
+   * The names of a guest's files.
+   *
+   * @param hasFormer whether the guest may have a {@link FormerRecord}
+   */
+  record Names(List<RecordName> all, boolean hasFormer) {
+    static final Names NONE = new Names(List.of(), false);
+
+    List<RecordName> of(Role role) {
+      return all.stream().filter(it -> it.role() == role).toList();
+    }
+
+    /** Returns the highest epoch that the name of a record claims; 0 if there is no record. */
+    long epoch() {
+      return of(Role.RECORD).stream().mapToLong(RecordName::epoch).max().orElse(0);
+    }
+
+    /** Returns the files among which the newest record is. */
+    List<RecordName> candidates() {
+      long epoch = epoch();
+      return of(Role.RECORD).stream().filter(it -> it.epoch() == epoch).toList();
+    }
+
+    /** Returns the names of all files that can make a host refuse the guest's record. */
+    List<String> decisive(UUID guest) {
+      return Stream.concat(
+              candidates().stream().map(RecordName::text),
+              Stream.of(FormerRecord.nameOf(guest)).filter(_ -> hasFormer))
+          .toList();
+    }
+  }
+
+  /**
+   * The newest record of a guest.
+   *
+   * @param archive is empty unless it was asked for
+   * @param version for a {@link FormerRecord}, the version of the record that it has overtaken
+   * @param replacedSerial see {@link #REPLACED_SERIAL}
+   */
+  record Newest(
+      GuestRecord record,
+      GuestArchive archive,
+      RecordVersion version,
+      long replacedSerial,
+      boolean isFormer) {}
+
+  /**
+   * What a host has found of one guest.
+   *
+   * @param seen what this host remembered before it listed the files
+   * @param newest empty if the record is missing or refused
+   * @param refusal why the record is refused, in words for people
+   * @param isUnmarkedReplay whether the record is older than {@code seen}, and no file says so
+   */
+  record Reading(
+      Names names,
+      SerialMemory.Seen seen,
+      Optional<Newest> newest,
+      Optional<String> refusal,
+      boolean isUnmarkedReplay) {
+
+    Optional<GuestRecord> record() {
+      return newest.map(Newest::record);
+    }
+  }
+
+  RecordReader(Records directory, SerialMemory memory) {
+    this.directory = directory;
+    this.memory = memory;
+  }
+
+  /** Makes this reader accept records of which other hosts have seen newer ones. */
+  void ignoreOtherHosts() {
+    heedsOtherHosts = false;
+  }
+
+  /** Lists the files of a guest. Needs no key. */
+  Names list(UUID guest) throws IOException {
+    return new Names(
+        directory.names(RecordName.PREFIX + guest).stream()
+            .flatMap(name -> RecordName.of(name).stream())
+            .toList(),
+        true);
+  }
+
+  /**
+   * Lists the files of a guest, and reads the newest. A listing is not atomic, and misses both of
+   * two files if one replaces the other meanwhile. So a record counts as missing or as old only if
+   * a second listing agrees.
+   */
+  Reading read(SealedFiles files, UUID guest, boolean withArchive) throws IOException {
+    for (int listings = 1; listings <= MAX_LISTINGS; listings++) {
+      Optional<Reading> found = read(files, guest, Optional.empty(), withArchive);
+      if (found.isPresent() && (listings > 1 || isConclusive(found.get()))) {
+        return found.get();
+      }
+    }
+    throw new IOException(
+        "the files of %s vanish before they can be read"
+            .formatted(directory.describe(RecordName.PREFIX + guest)));
+  }
+
+  /** Reads the newest record by an earlier listing, unless that listing turns out to be old. */
+  Reading read(SealedFiles files, UUID guest, Names listed) throws IOException {
+    Optional<Reading> found =
+        read(files, guest, Optional.of(listed), false).filter(RecordReader::isConclusive);
+    return found.isPresent() ? found.get() : read(files, guest, false);
+  }
+
+  /** Reads the announced destinations of the migrations since the guest's newest record. */
+  List<Run> arrivals(SealedFiles files, UUID guest) throws IOException {
+    Names names = list(guest);
+    List<Run> arrivals = new ArrayList<>();
+    for (RecordName name : names.of(Role.ARRIVAL)) {
+      try {
+        Optional<byte[]> head =
+            name.epoch() < names.epoch() ? Optional.empty() : files.head(name.text());
+        if (head.isPresent()) {
+          arrivals.add(RecordFormat.arrivalIn(head.get()));
+        }
+      } catch (DamagedRecordException e) {
+        // Without the announcement, a guest that is lost in its migration waits for a person.
+      }
+    }
+    return arrivals;
+  }
+
+  private static boolean isConclusive(Reading found) {
+    return found.newest().isPresent() || (found.refusal().isPresent() && !found.isUnmarkedReplay());
+  }
+
+  /** Returns nothing if a listed file has been removed. */
+  private Optional<Reading> read(
+      SealedFiles files, UUID guest, Optional<Names> listed, boolean withArchive)
+      throws IOException {
+    // This comes first, or else a write during this call would make its result look like a replay.
+    SerialMemory.Seen seen = memory.seenOf(files, guest);
+    Optional<FormerRecord> former = Optional.empty();
+    Optional<String> damage = Optional.empty();
+    try {
+      // A former record is read before the listing, because it is removed after its replacement.
+      if (listed.map(Names::hasFormer).orElse(true)) {
+        former = FormerRecord.read(files, guest, withArchive);
+      }
+    } catch (DamagedRecordException e) {
+      damage = Optional.of(String.valueOf(e.getMessage()));
+    }
+    Names names =
+        new Names(
+            (listed.isPresent() ? listed.get() : list(guest)).all(),
+            former.isPresent() || damage.isPresent());
+    Optional<Newest> newest = Optional.empty();
+    try {
+      for (RecordName name : names.candidates()) {
+        Optional<Newest> candidate = open(files, name, withArchive);
+        if (candidate.isEmpty()) {
+          return Optional.empty();
+        }
+        newest = newest.filter(it -> it.version().isAfter(candidate.get().version()));
+        newest = newest.or(() -> candidate);
+      }
+    } catch (DamagedRecordException e) {
+      damage = Optional.of(String.valueOf(e.getMessage()));
+    }
+    return Optional.of(
+        damage.isPresent() || (newest.isEmpty() && former.isEmpty())
+            ? new Reading(names, seen, Optional.empty(), damage, false)
+            : accept(files, guest, names, seen, newerOf(newest, former)));
+  }
+
+  private static Optional<Newest> open(SealedFiles files, RecordName name, boolean withArchive)
+      throws IOException {
+    Optional<SealedFiles.Unsealed> file = files.read(name.text(), withArchive);
+    if (file.isEmpty()) {
+      return Optional.empty();
+    }
+    Fields head = RecordFormat.KIND.decode(file.get().head());
+    return Optional.of(
+        new Newest(
+            RecordFormat.parse(head),
+            new GuestArchive(file.get().body()),
+            RecordVersion.in(head),
+            head.get(REPLACED_SERIAL, Long::parseLong),
+            false));
+  }
+
+  private static Newest newerOf(Optional<Newest> present, Optional<FormerRecord> former) {
+    return former
+        .filter(
+            it -> present.map(own -> it.isNewerThan(own.record, own.replacedSerial)).orElse(true))
+        .map(
+            it ->
+                new Newest(
+                    it.record(),
+                    it.archive(),
+                    present.map(Newest::version).orElse(RecordVersion.NONE),
+                    it.serial(),
+                    true))
+        .orElseGet(present::orElseThrow);
+  }
+
+  /** Refuses a record if a newer one was seen, and otherwise remembers it. */
+  private Reading accept(
+      SealedFiles files, UUID guest, Names names, SerialMemory.Seen seen, Newest newest)
+      throws IOException {
+    RecordVersion marked = heedsOtherHosts ? highestMark(files, names) : RecordVersion.NONE;
+    RecordVersion highest = Collections.max(List.of(seen.version(), marked, newest.version()));
+    if (highest.isAfter(newest.version())
+        || (newest.isFormer() && newest.replacedSerial() < seen.formerSerial())) {
+      String refusal =
+          ("%s has seen a newer record of guest %s, so an old one was put back (a start by hand"
+                  + " replaces it; after a restore from a backup, see \"leasehold setup"
+                  + " --recover\")")
+              .formatted(
+                  highest.equals(seen.version()) ? "this host" : "another host",
+                  newest.record().guest().name());
+      boolean isUnmarked = highest.isAfter(marked) && highest.isAfter(newest.version());
+      return new Reading(names, seen, Optional.empty(), Optional.of(refusal), isUnmarked);
+    }
+    memory.remember(files, guest, newest.version(), newest.replacedSerial());
+    boolean isWithdrawn = !names.of(Role.WITHDRAWAL).isEmpty();
+    Newest counted =
+        new Newest(
+            isWithdrawn ? newest.record().withdrawn() : newest.record(),
+            newest.archive(),
+            newest.version(),
+            newest.replacedSerial(),
+            newest.isFormer());
+    return new Reading(names, seen, Optional.of(counted), Optional.empty(), false);
+  }
+
+  /** Returns the highest version that any host has marked as seen. */
+  private static RecordVersion highestMark(SealedFiles files, Names names) throws IOException {
+    RecordVersion highest = RecordVersion.NONE;
+    for (RecordName name : names.of(Role.SEEN)) {
+      try {
+        Optional<byte[]> head =
+            name.epoch() < names.epoch() ? Optional.empty() : files.head(name.text());
+        if (head.isPresent()) {
+          highest =
+              Collections.max(List.of(highest, RecordVersion.in(SEEN_KIND.decode(head.get()))));
+        }
+      } catch (DamagedRecordException e) {
+        // A damaged mark counts as missing, so the host that has seen more writes another one.
+      }
+    }
+    return highest;
+  }
+}

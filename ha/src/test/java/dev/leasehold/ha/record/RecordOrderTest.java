@@ -1,0 +1,319 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.record;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.ha.record.GuestRecord.End;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.UUID;
+import org.junit.jupiter.api.Test;
+
+/** The order of a guest's records under late writes, and beside the files of version 0.5.0. */
+class RecordOrderTest {
+  private static final UUID CLUSTER = new UUID(1, 1);
+  private static final GuestRecord WEB = SampleRecords.of("web");
+  private static final UUID GUEST = WEB.uuid();
+  private static final GuestArchive NONE = GuestArchive.EMPTY;
+
+  private final ClusterKey key = ClusterKey.generate();
+  private final Memory share = new Memory();
+  private final Map<String, Memory> disks = new HashMap<>();
+  private int ids;
+
+  private final GuestStore kvm1 = daemonOn("kvm1");
+  private final GuestStore kvm2 = daemonOn("kvm2");
+  private final GuestStore kvm3 = daemonOn("kvm3");
+
+  /** Records in memory, whose writes can be held back. */
+  private static final class Memory implements Records {
+    final SortedMap<String, byte[]> files = new TreeMap<>();
+    final List<Runnable> held = new ArrayList<>();
+    boolean holdsWrites;
+    int blindListings;
+
+    @Override
+    public Optional<byte[]> read(String name) {
+      return Optional.ofNullable(files.get(name));
+    }
+
+    @Override
+    public void replace(String name, byte[] content) throws IOException {
+      if (holdsWrites) {
+        held.add(() -> files.put(name, content));
+        throw new IOException("no answer");
+      }
+      files.put(name, content);
+    }
+
+    @Override
+    public boolean rename(String from, String to) {
+      throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public void remove(String name) {
+      files.remove(name);
+    }
+
+    @Override
+    public List<String> names(String prefix) {
+      return blindListings-- > 0
+          ? List.of()
+          : files.keySet().stream().filter(name -> name.startsWith(prefix)).toList();
+    }
+
+    @Override
+    public String describe(String name) {
+      return name;
+    }
+  }
+
+  @FunctionalInterface
+  private interface Write {
+    void run() throws IOException;
+  }
+
+  private GuestStore daemonOn(String host) {
+    return new GuestStore(
+        share,
+        () -> key,
+        disks.computeIfAbsent(host, _ -> new Memory()),
+        () -> Optional.of(CLUSTER),
+        // Later files get lower ids, so that no tie is decided rightly by chance.
+        () -> --ids);
+  }
+
+  private static GuestRecord runOn(int host, long lver) {
+    return SampleRecords.on(host, true, WEB)
+        .withLeases(List.of(WEB.leases().getFirst().with(lver)));
+  }
+
+  private static GuestRecord attemptOn(GuestRecord lost) {
+    return lost.attempted(lost.leases(), List.of(), Optional.of(SampleRecords.KVM1));
+  }
+
+  private static void run(GuestStore host, GuestRecord next) throws IOException {
+    assertThat(host.recordRun(host.record(GUEST), next, NONE)).isTrue();
+  }
+
+  private static void amend(GuestStore host, GuestRecord next) throws IOException {
+    assertThat(host.amend(host.record(GUEST).orElseThrow(), next, NONE)).isTrue();
+  }
+
+  /** Makes a write that fails for now, and lands at {@link #land}. */
+  private void late(Write write) {
+    share.holdsWrites = true;
+    assertThatThrownBy(write::run).hasMessage("no answer");
+    share.holdsWrites = false;
+  }
+
+  private void land() {
+    share.held.forEach(Runnable::run);
+    share.held.clear();
+  }
+
+  private void assertAllRead(GuestRecord expected) throws IOException {
+    for (GuestStore host : List.of(kvm1, kvm2, kvm3, daemonOn("new" + ids))) {
+      assertThat(host.record(GUEST)).contains(expected);
+      assertThat(host.records()).containsExactly(expected);
+    }
+  }
+
+  private static void tidy(GuestStore host, GuestRecord ofItsMachine) throws IOException {
+    var _ = host.records();
+    host.tidy(ofItsMachine.run().machine());
+  }
+
+  // ---- late writes ----
+
+  @Test
+  void theLateEndOfASourceDoesNotHideItsDestination() throws IOException {
+    run(kvm1, runOn(1, 5));
+    late(() -> amend(kvm1, runOn(1, 5).ended(End.ON_PURPOSE)));
+    run(kvm2, runOn(2, 6));
+    tidy(kvm2, runOn(2, 6));
+
+    land();
+
+    assertAllRead(runOn(2, 6));
+  }
+
+  @Test
+  void ofTwoRunsWithOnePredecessorTheOneWithTheLaterLeaseCounts() throws IOException {
+    run(kvm1, runOn(1, 5));
+    late(() -> run(kvm2, runOn(2, 6)));
+    run(kvm3, runOn(3, 7));
+
+    land();
+
+    assertAllRead(runOn(3, 7));
+  }
+
+  @Test
+  void aStopOutlastsAnyNumberOfAttemptsThatHaveMissedIt() throws IOException {
+    GuestRecord lost = runOn(1, 5);
+    run(kvm1, lost);
+    late(() -> amend(kvm1, lost.ended(End.ON_PURPOSE)));
+    amend(kvm2, attemptOn(lost));
+    amend(kvm3, attemptOn(lost).withoutHa());
+
+    land();
+
+    assertAllRead(lost.ended(End.ON_PURPOSE));
+  }
+
+  @Test
+  void aLateUpdateFromAnotherProcessDoesNotUndoTheEndOfItsRun() throws IOException {
+    run(kvm1, runOn(1, 5));
+    GuestStore restarted = daemonOn("kvm1");
+    late(() -> run(restarted, runOn(1, 5).withoutHa()));
+    amend(restarted, runOn(1, 5).ended(End.CRASHED));
+
+    land();
+
+    assertAllRead(runOn(1, 5).ended(End.CRASHED));
+  }
+
+  @Test
+  void aFileIsNotWrittenAgainAfterAWriteToItHasFailed() throws IOException {
+    run(kvm1, runOn(1, 5));
+    late(() -> run(kvm1, runOn(1, 5).withoutHa()));
+    amend(kvm1, runOn(1, 5).ended(End.ON_PURPOSE));
+
+    land();
+
+    assertAllRead(runOn(1, 5).ended(End.ON_PURPOSE));
+  }
+
+  @Test
+  void nothingIsWrittenOnTheBasisOfARecordThatHasChanged() throws IOException {
+    run(kvm1, runOn(1, 5));
+    run(kvm2, runOn(2, 6));
+
+    assertThat(kvm1.recordRun(Optional.of(runOn(1, 5)), runOn(1, 5).withoutHa(), NONE)).isFalse();
+    assertThat(kvm3.recordRun(Optional.empty(), runOn(3, 1), NONE)).isFalse();
+    assertThat(kvm3.amend(runOn(1, 5), runOn(1, 5).forgotten(), NONE)).isFalse();
+
+    assertAllRead(runOn(2, 6));
+  }
+
+  // ---- old files ----
+
+  @Test
+  void aRunningGuestKeepsOneFileThroughMigrationsAndRestartsOfItsDaemon() throws IOException {
+    run(kvm1, runOn(1, 5));
+    kvm2.announceArrival(GUEST, runOn(2, 6).run());
+    assertThat(kvm3.arrivals(GUEST)).containsExactly(runOn(2, 6).run());
+    amend(kvm1, runOn(1, 5).ended(End.MIGRATED));
+    run(kvm2, runOn(2, 6));
+    tidy(kvm2, runOn(2, 6));
+    run(daemonOn("kvm2"), runOn(2, 6).withoutHa());
+    run(daemonOn("kvm2"), runOn(2, 6));
+
+    assertThat(share.names(RecordName.PREFIX)).hasSize(1);
+    assertAllRead(runOn(2, 6));
+  }
+
+  @Test
+  void aListingThatMissesTheFilesIsRepeated() throws IOException {
+    run(kvm1, runOn(1, 5));
+    assertThat(kvm2.records()).hasSize(1);
+
+    share.blindListings = 1;
+    assertThat(kvm3.record(GUEST)).contains(runOn(1, 5));
+    share.blindListings = 1;
+    assertThat(kvm2.records()).containsExactly(runOn(1, 5));
+  }
+
+  // ---- what other hosts have seen ----
+
+  @Test
+  void aRunAfterTheRemovalOfAllFilesGetsAboveWhatOtherHostsRemember() throws IOException {
+    run(kvm1, runOn(1, 5));
+    run(kvm1, runOn(1, 6));
+    kvm1.remove(GUEST);
+    run(kvm2, runOn(2, 1));
+    assertThat(kvm1.record(GUEST)).isEmpty();
+
+    tidy(kvm1, runOn(1, 6));
+    assertThat(kvm2.record(GUEST)).as("it is refused where nothing newer was seen").isEmpty();
+    run(kvm2, runOn(2, 1));
+
+    assertAllRead(runOn(2, 1));
+  }
+
+  @Test
+  void aRestoredRecordCountsAgainAndTheNextRunOutranksWhatWasLost() throws IOException {
+    run(kvm1, runOn(1, 5));
+    Map<String, byte[]> backup = Map.copyOf(share.files);
+    run(kvm1, runOn(1, 9));
+    Map<String, byte[]> lost = Map.copyOf(share.files);
+    share.files.clear();
+    share.files.putAll(backup);
+    tidy(kvm1, runOn(1, 9));
+    assertThat(daemonOn("scratch").ignoringOtherHosts().record(GUEST)).contains(runOn(1, 5));
+
+    kvm1.acceptRestored();
+    assertAllRead(runOn(1, 5));
+    run(kvm1, runOn(1, 6));
+    share.files.putAll(lost);
+
+    assertAllRead(runOn(1, 6));
+  }
+
+  // ---- hosts of 0.5.0 ----
+
+  private void writeFormer(GuestRecord record, long serial) throws IOException {
+    new SealedFiles(share, key, CLUSTER)
+        .write(
+            FormerRecord.nameOf(GUEST),
+            RecordFormat.KIND.encode(RecordFormat.fields(record).put("serial", serial)),
+            new byte[] {1, 2, 3});
+  }
+
+  @Test
+  void aFormerRecordIsConvertedWithItsArchiveAndCannotBeReplayed() throws IOException {
+    writeFormer(runOn(1, 5), 100);
+    Map<String, byte[]> former = Map.copyOf(share.files);
+    assertAllRead(runOn(1, 5));
+    tidy(kvm2, runOn(2, 5));
+    assertThat(share.names(RecordName.PREFIX)).as("only its own host converts it").isEmpty();
+
+    tidy(kvm1, runOn(1, 5));
+
+    assertThat(share.names(FormerRecord.PREFIX)).isEmpty();
+    assertThat(kvm2.kept(GUEST).orElseThrow().archive().bytes()).containsExactly(1, 2, 3);
+    amend(kvm1, runOn(1, 5).ended(End.ON_PURPOSE));
+    share.files.putAll(former);
+    assertAllRead(runOn(1, 5).ended(End.ON_PURPOSE));
+    share.files.keySet().retainAll(former.keySet());
+    assertThat(kvm2.record(GUEST)).isEmpty();
+  }
+
+  @Test
+  void aGuestIsFollowedToAFormerHostAndBack() throws IOException {
+    run(kvm1, runOn(1, 5));
+    writeFormer(runOn(2, 6), 100);
+    assertAllRead(runOn(2, 6));
+    share.replace(FormerRecord.WITHDRAWN + GUEST, new byte[0]);
+    assertAllRead(runOn(2, 6).withdrawn());
+
+    run(kvm3, runOn(3, 7));
+    assertThat(share.files.keySet()).noneMatch(it -> it.matches("(guest|withdrawn)-.*"));
+    writeFormer(runOn(2, 6).ended(End.ON_PURPOSE), 200);
+
+    assertAllRead(runOn(3, 7));
+    tidy(kvm3, runOn(3, 7));
+    assertThat(share.names(FormerRecord.PREFIX)).isEmpty();
+  }
+}
