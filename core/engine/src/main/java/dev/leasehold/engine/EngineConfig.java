@@ -17,11 +17,6 @@ import java.util.Optional;
  *     use this name
  * @param nodeName the display name of this host, for holders' notes and messages; empty to derive
  *     it from {@code hostName}
- * @param uniqueToMachine whether the caller declares that no other machine can ever use {@code
- *     hostName}. Then a record of ours from before a reboot is taken over after a short watch (the
- *     boot-time clock proves it old); otherwise it is waited for like any other host's. The
- *     declaration is false for a cloned machine, or one with a copied configuration, and then two
- *     machines may hold one lease
  * @param settings the numeric settings that differ from their defaults
  * @param zone for times of day in messages
  * @param holderNotes whether holders' notes are written beside the leases, for the messages that
@@ -32,7 +27,6 @@ import java.util.Optional;
 public record EngineConfig(
     Name hostName,
     Optional<String> nodeName,
-    boolean uniqueToMachine,
     Map<Setting, Integer> settings,
     ZoneId zone,
     boolean holderNotes,
@@ -105,7 +99,7 @@ public record EngineConfig(
   /** Returns the default configuration, which shows times of day in UTC. */
   public static EngineConfig of(Name hostName) {
     return new EngineConfig(
-        hostName, Optional.empty(), false, Map.of(), ZoneOffset.UTC, true, LeaseFormat.SANLOCK_3);
+        hostName, Optional.empty(), Map.of(), ZoneOffset.UTC, true, LeaseFormat.SANLOCK_3);
   }
 
   /** The value of a setting, or its default. */
@@ -141,7 +135,7 @@ public record EngineConfig(
   private EngineConfig with(Map<Setting, Integer> others) {
     Map<Setting, Integer> all = new HashMap<>(settings);
     all.putAll(others);
-    return new EngineConfig(hostName, nodeName, uniqueToMachine, all, zone, holderNotes, format);
+    return new EngineConfig(hostName, nodeName, all, zone, holderNotes, format);
   }
 
   /** Returns a copy with another default io timeout, in seconds. */
@@ -169,29 +163,21 @@ public record EngineConfig(
 
   /** Returns a copy with this display name for the host, as {@code uname -n} prints it. */
   public EngineConfig withNodeName(String name) {
-    return new EngineConfig(
-        hostName, Optional.of(name), uniqueToMachine, settings, zone, holderNotes, format);
-  }
-
-  /** Returns a copy that declares that no other machine can ever use this host name. */
-  public EngineConfig withHostNameUniqueToMachine() {
-    return new EngineConfig(hostName, nodeName, true, settings, zone, holderNotes, format);
+    return new EngineConfig(hostName, Optional.of(name), settings, zone, holderNotes, format);
   }
 
   /** Returns a copy with another time zone for messages. */
   public EngineConfig withZone(ZoneId other) {
-    return new EngineConfig(
-        hostName, nodeName, uniqueToMachine, settings, other, holderNotes, format);
+    return new EngineConfig(hostName, nodeName, settings, other, holderNotes, format);
   }
 
   /** Returns a copy that writes no holders' notes. */
   public EngineConfig withoutHolderNotes() {
-    return new EngineConfig(hostName, nodeName, uniqueToMachine, settings, zone, false, format);
+    return new EngineConfig(hostName, nodeName, settings, zone, false, format);
   }
 
   /** Returns a copy with another format for new areas. */
   public EngineConfig withFormat(LeaseFormat other) {
-    return new EngineConfig(
-        hostName, nodeName, uniqueToMachine, settings, zone, holderNotes, other);
+    return new EngineConfig(hostName, nodeName, settings, zone, holderNotes, other);
   }
 }

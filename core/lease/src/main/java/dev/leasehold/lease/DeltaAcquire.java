@@ -159,17 +159,12 @@ final class DeltaAcquire {
   }
 
   /**
-   * Whether this machine wrote the record before its last boot, as far as can be known. That is so
-   * if the record is a predecessor's, or has a timestamp that this boot has not reached: timestamps
-   * of one machine only grow until it is rebooted (docs/spec/algorithms.md 8, item 0). The record
+   * Whether this machine wrote the record before its last boot. Only a proven predecessor shows
+   * that, and never the record's name (docs/decisions/0032-which-host-id-is-taken.md). The record
    * is still watched for a while, because a clone of the machine has the same name and journal.
    */
   private boolean wroteBeforeReboot(LeaderRecord record) {
-    return predecessor.map(member -> member.holds(record)).orElse(false)
-        || (policy != ReacquirePolicy.WAIT
-            && !record.isClaim() // A claim may have landed on the record of a rival.
-            && record.resourceName().sameName(own.name())
-            && Long.compareUnsigned(record.timestamp(), clock.monotonicSeconds()) > 0);
+    return predecessor.filter(member -> member.holds(record)).isPresent();
   }
 
   /**

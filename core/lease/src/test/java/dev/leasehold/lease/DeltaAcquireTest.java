@@ -150,14 +150,6 @@ class DeltaAcquireTest {
     assertThat(waited()).isGreaterThan(160);
   }
 
-  @Test
-  void takesItsOwnNameSoonAfterAReboot() throws Exception {
-    // A timestamp that this boot has not reached yet.
-    lockspace.taken("host-a", 4, 5001, 10);
-    join(ReacquirePolicy.IF_REBOOTED);
-    assertThat(waited()).isBetween(32L + 20, 36L + 20);
-  }
-
   @ParameterizedTest(name = "generation {0}, renewed at {1}, is known; 4 and 999 is on the disk")
   @CsvSource({"4, 0, 52", "4, 998, 161", "4, 999, 20", "3, 999, 161", "5, 0, 161"})
   void takesTheRecordOfItsPredecessorSoon(long generation, long renewed, long seconds)
@@ -191,14 +183,15 @@ class DeltaAcquireTest {
   void noticesATwinOfItsName() {
     lockspace.taken("host-a", 4, 9001, 10);
     world.later(Duration.ofSeconds(21), () -> lockspace.record(r -> r.timestamp(9021)));
-    assertThat(refusal(ReacquirePolicy.IF_REBOOTED)).isEqualTo(ErrorCode.HOSTID_BUSY);
+    assertThat(refusal(ReacquirePolicy.WAIT)).isEqualTo(ErrorCode.HOSTID_BUSY);
     assertThat(joiner.store.trace()).noneMatch(Op::write);
   }
 
-  @Test
-  void waitsForItsOwnNameIfTheTimestampMayBeOfThisBoot() throws Exception {
-    lockspace.taken("host-a", 4, 5000, 10);
-    join(ReacquirePolicy.IF_REBOOTED);
+  @ParameterizedTest(name = "renewed at {0}, and this boot has reached 5000")
+  @CsvSource({"5000", "5001"})
+  void waitsForItsOwnNameWhateverTheTimestampIs(long timestamp) throws Exception {
+    lockspace.taken("host-a", 4, timestamp, 10);
+    join(ReacquirePolicy.WAIT);
     assertThat(waited()).isGreaterThan(160);
   }
 

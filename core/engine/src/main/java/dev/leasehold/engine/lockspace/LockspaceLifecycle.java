@@ -281,13 +281,12 @@ final class LockspaceLifecycle {
           lockspace.outages().splits().scanned();
           lockspace.setFormerIoTimeout(seen.view(spec.hostId(), ended).ioTimeout());
         };
-    ReacquirePolicy policy =
-        services.config().uniqueToMachine() ? ReacquirePolicy.IF_REBOOTED : ReacquirePolicy.WAIT;
     Optional<Predecessor> predecessor = lockspace.options().predecessor();
     DeltaHold hold =
         former.isPresent()
             ? resume(delta, area, former.get())
-            : delta.acquire(policy, predecessor, lockspace.stop(), observer, this::joining);
+            : delta.acquire(
+                ReacquirePolicy.WAIT, predecessor, lockspace.stop(), observer, this::joining);
     lockspace.term().confirmed(hold);
     if (delta.followsOwnClaim()) {
       lockspace.outages().followsOwnClaim();

@@ -319,22 +319,6 @@ class JoinTest {
   }
 
   @Test
-  void aRecordOfOurNameFromBeforeARebootIsTakenSoonOnlyIfTheNameIsDeclaredUnique() {
-    Lab.run(
-        lab -> {
-          long future = lab.time.monotonicSeconds() + 1_000_000;
-          lab.overwrite(1, record -> record.deltaAcquired(1, Name.of("a"), future, 1));
-          lab.overwrite(2, record -> record.deltaAcquired(2, Name.of("b"), future, 1));
-          long start = lab.time.bootNanos();
-          lab.hostOfUniqueName("a").join(1, 1);
-          assertThat(lab.since(start)).isLessThan(15);
-          start = lab.time.bootNanos();
-          lab.host("b").join(2, 1);
-          assertThat(lab.since(start)).isGreaterThan(68);
-        });
-  }
-
-  @Test
   void inquireMatchesNameAndPlaceAndAnyHostIdForZero() {
     Lab.run(
         lab -> {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine.lockspace;
 
-import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.resource.fake.FakeStorage;
 import dev.leasehold.engine.resource.fake.FakeTime;
@@ -75,16 +74,7 @@ final class Lab {
   }
 
   TestHost host(String name, int gracePeriod) {
-    return added(new TestHost(this, name, gracePeriod));
-  }
-
-  /** A host whose name is declared to be unique to its machine. */
-  TestHost hostOfUniqueName(String name) {
-    EngineConfig config = EngineConfig.of(Name.of(name)).withHostNameUniqueToMachine();
-    return added(new TestHost(this, name, config));
-  }
-
-  private TestHost added(TestHost host) {
+    TestHost host = new TestHost(this, name, gracePeriod);
     hosts.add(host);
     return host;
   }

@@ -51,9 +51,13 @@ record HostPlan(
         false);
   }
 
-  /** Whether the machine's daemons keep one name across restarts, which no other machine has. */
-  boolean ownName() {
-    return !hostName.isEmpty() && !hostName.equals(TWIN_NAME);
+  /**
+   * Whether a reboot proves to the daemon that its former membership has ended. That is so on a
+   * physical machine, for which the machines with a fixed name stand. The others behave like
+   * virtual machines (docs/decisions/0032-which-host-id-is-taken.md).
+   */
+  boolean isPhysical() {
+    return !hostName.isEmpty();
   }
 
   /** The name of machines that were named alike by mistake. */

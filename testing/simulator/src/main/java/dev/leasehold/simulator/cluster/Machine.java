@@ -62,7 +62,10 @@ final class Machine {
   private boolean isShuttingDown;
   private @Nullable Daemon daemon;
   private @Nullable Legacy legacy;
-  private JoinOptions joinOptions = JoinOptions.DEFAULT;
+
+  /** The last membership, which a real daemon keeps on its host's disk ({@code KnownStore}). */
+  private Optional<Predecessor> predecessor = Optional.empty();
+
   private long servedSince;
   private long aloneSince;
 
@@ -161,9 +164,14 @@ final class Machine {
   }
 
   /** Records the host id with which the daemon has joined. */
-  void joinedAs(long hostId) {
+  void joinedAs(long hostId, long generation) {
     Daemon now = daemon;
-    identity = now == null ? identity : new Identity(hostId, now.name());
+    if (now != null) {
+      identity = new Identity(hostId, now.name());
+      if (plan.isPhysical()) {
+        predecessor = Optional.of(Predecessor.unproven(Name.of(now.name()), generation));
+      }
+    }
   }
 
   @Nullable Identity identity() {
@@ -272,7 +280,7 @@ final class Machine {
     Node node =
         world
             .nodes()
-            .start(world.plan(), plan, name, context, storage, port, dog, left, joinOptions);
+            .start(world.plan(), plan, name, context, storage, port, dog, left, this::joinOptions);
     Operator operator = new Operator(this, node, context, process);
     node.journalIsFull(journalFull);
     daemon = new Daemon(name, node, context, storage, process, operator);
@@ -281,6 +289,10 @@ final class Machine {
     process.onEnd(() -> world.checker().processEnded(process));
     // A daemon that is itself a holder may be told to end its own process, which counts as a kill.
     process.onEnd(() -> daemonEnded(process));
+  }
+
+  private JoinOptions joinOptions() {
+    return predecessor.map(JoinOptions.DEFAULT::withPredecessor).orElse(JoinOptions.DEFAULT);
   }
 
   private void daemonEnded(SimProcess process) {
@@ -379,7 +391,7 @@ final class Machine {
     if (gone != null) {
       Name name = Name.of(gone.name());
       long generation = gone.operator().generation();
-      joinOptions = JoinOptions.DEFAULT.withPredecessor(Predecessor.unproven(name, generation));
+      predecessor = Optional.of(Predecessor.unproven(name, generation));
       killDaemon(SECOND);
       legacy = null;
     }
@@ -461,7 +473,10 @@ final class Machine {
     up = false;
     isShuttingDown = false;
     legacy = null;
-    joinOptions = JoinOptions.DEFAULT;
+    predecessor =
+        predecessor
+            .filter(_ -> plan.isPhysical())
+            .map(it -> new Predecessor(it.owner(), it.generation()));
     log("machine reset: " + why);
     world.count(why);
     Daemon gone = daemon;

@@ -24,6 +24,7 @@ import dev.leasehold.simulator.node.SimJournal;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.SplittableRandom;
+import java.util.function.Supplier;
 
 /** Starts daemons: the real engine with simulated ports, or the model of sanlock's C daemon. */
 final class Nodes {
@@ -52,7 +53,7 @@ final class Nodes {
       SimProcesses processes,
       Watchdog watchdog,
       Optional<Resumption> before,
-      JoinOptions options) {
+      Supplier<JoinOptions> options) {
     if (host.original()) {
       CSettings settings =
           new CSettings(
@@ -67,10 +68,8 @@ final class Nodes {
             processes,
             watchdog,
             new SplittableRandom(context.dice().any()));
-    EngineConfig unnamed = EngineConfig.of(Name.of(name));
-    EngineConfig named = host.ownName() ? unnamed.withHostNameUniqueToMachine() : unnamed;
     EngineConfig config =
-        named
+        EngineConfig.of(Name.of(name))
             .withIoTimeout(host.ioTimeout())
             .withWatchdog(cluster.watchdogFire(), host.grace())
             .withFormat(cluster.format());

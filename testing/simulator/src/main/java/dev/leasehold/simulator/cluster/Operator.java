@@ -128,7 +128,7 @@ final class Operator {
       joined = false;
       generation = node.join();
       joined = true;
-      machine.joinedAs(node.hostId());
+      machine.joinedAs(node.hostId(), generation);
       machine.log("joined as host id " + node.hostId() + " generation " + generation);
       world.checker().joined(machine, node, generation);
     } catch (NodeException e) {

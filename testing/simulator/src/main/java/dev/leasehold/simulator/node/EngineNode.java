@@ -35,6 +35,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 
 /** The real engine as a simulated daemon. */
 public final class EngineNode implements Node {
@@ -47,7 +48,7 @@ public final class EngineNode implements Node {
   private final LeaseManager manager;
   private final OptionalLong highestId;
   private LockspaceSpec spec;
-  private final JoinOptions options;
+  private final Supplier<JoinOptions> options;
   private final ClientBehavior behavior;
   private final LeaseRemoval removal;
   private final SimJournal journal;
@@ -67,7 +68,7 @@ public final class EngineNode implements Node {
    * @param manager the entry point of the engine
    * @param hostId the host id to join with; 0 to choose an id at each join
    * @param highestId the highest id that may be chosen if {@code hostId} is 0
-   * @param options the options of each join
+   * @param options gives the options of the next join
    * @param behavior how the clients use the engine
    * @param storage the storage as this daemon sees it
    * @param journal the journal that the engine was started with
@@ -76,7 +77,7 @@ public final class EngineNode implements Node {
       LeaseManager manager,
       long hostId,
       long highestId,
-      JoinOptions options,
+      Supplier<JoinOptions> options,
       ClientBehavior behavior,
       Storage storage,
       SimJournal journal) {
@@ -108,7 +109,7 @@ public final class EngineNode implements Node {
   }
 
   private LockspaceView joinAsConfigured() throws LeaseException {
-    return manager.lockspaces().addLockspace(spec, options);
+    return manager.lockspaces().addLockspace(spec, options.get());
   }
 
   /**
@@ -124,7 +125,7 @@ public final class EngineNode implements Node {
             AREA,
             0,
             AutoHostId.ANY.preferring(last).upTo(highestId.orElseThrow()),
-            options);
+            options.get());
   }
 
   @Override

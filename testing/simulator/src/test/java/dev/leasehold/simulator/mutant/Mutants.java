@@ -402,10 +402,11 @@ final class Mutants {
         Mutant.of("a host name counts as unique to its machine (bug 2)")
             .from(54)
             .patch(
-                "engine",
-                "lockspace.LockspaceLifecycle",
-                "services.config().uniqueToMachine()",
-                "true")
+                "lease",
+                "DeltaAcquire",
+                "boolean rebooted = wroteBeforeReboot(first.record());",
+                "boolean rebooted = first.record().resourceName().sameName(own.name())"
+                    + " && first.record().timestamp() > clock.monotonicSeconds();")
             .with(TWIN_NAME, CRASH, DAEMON_KILL, JOURNAL_LOST, PATH_LOSS)
             .within(150),
         Mutant.of("a join does not wait for the host id's owner")
