@@ -189,7 +189,7 @@ public enum ProblemKind {
   /** Renewals fail because a store's storage or its quota is full. The store can still be read. */
   STORAGE_FULL(Severity.CRITICAL),
 
-  /** The file system of a store has little free space. */
+  /** The file system of a store has little free space, or a device little room for records. */
   STORAGE_NEARLY_FULL(Severity.WARNING),
 
   /**

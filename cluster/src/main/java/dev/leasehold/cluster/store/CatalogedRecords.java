@@ -5,6 +5,7 @@ import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Records;
+import dev.leasehold.cluster.store.LeaseStore.RecordRoom;
 import dev.leasehold.cluster.store.RecordCatalog.Extent;
 import dev.leasehold.cluster.store.RecordCopies.Copy;
 import dev.leasehold.lease.LeaseDevice;
@@ -132,6 +133,22 @@ final class CatalogedRecords implements Records {
   @Override
   public String describe(String name) {
     return name.isEmpty() ? path : "the record " + name + " on " + path;
+  }
+
+  /** Measures the records' pages and their catalog, and returns whichever is fuller. */
+  RecordRoom room() throws IOException {
+    return reading(
+        device -> {
+          RecordCatalog catalog = device.catalog();
+          double ofPages = catalog.usedShareOfPages(device.stripes);
+          double ofCatalog = (double) catalog.encode().length / DeviceLayout.AREA;
+          return ofPages >= ofCatalog
+              ? new RecordRoom(ofPages, "its area for the records of guests", enlargement(path))
+              : new RecordRoom(
+                  ofCatalog,
+                  "its catalog of records",
+                  "the catalog cannot grow, so move some hosts and their guests to a new cluster");
+        });
   }
 
   /** Returns advice on how to give a device more room for records. */

@@ -342,6 +342,11 @@ final class DeviceStore extends LeaseStore {
   }
 
   @Override
+  public Optional<RecordRoom> recordRoom() throws IOException {
+    return Optional.of(new CatalogedRecords(host, path(), Claim.Source.NONE).room());
+  }
+
+  @Override
   public List<Problem> storageFindings() {
     return List.of();
   }

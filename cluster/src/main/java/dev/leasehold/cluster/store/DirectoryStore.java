@@ -392,6 +392,11 @@ final class DirectoryStore extends LeaseStore {
   }
 
   @Override
+  public Optional<RecordRoom> recordRoom() {
+    return Optional.empty();
+  }
+
+  @Override
   public List<Problem> storageFindings() {
     return CheckResult.problems(DirectoryCheck.fileSystem(path(), new VerifiedStorage(host)));
   }

@@ -372,6 +372,18 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   /** A warning if there is no room for another lease. */
   public abstract Optional<Problem> full();
 
+  /**
+   * How full the room is that a store sets aside for the records of guests.
+   *
+   * @param used the share that is in use, from 0 to 1
+   * @param part the fullest part of that room, in words for people
+   * @param remedy how to get more room there
+   */
+  public record RecordRoom(double used, String part, String remedy) {}
+
+  /** Measures the room for the records of guests; empty if this kind of store sets none aside. */
+  public abstract Optional<RecordRoom> recordRoom() throws IOException;
+
   /** The findings about the storage that need neither a write nor a read of its leases. */
   public abstract List<Problem> storageFindings();
 

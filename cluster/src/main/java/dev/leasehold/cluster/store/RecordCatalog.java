@@ -6,6 +6,7 @@ import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import java.util.Comparator;
+import java.util.IntSummaryStatistics;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -121,6 +122,23 @@ record RecordCatalog(SortedMap<String, RecordCatalog.Extent> extents) {
     SortedMap<String, Extent> next = new TreeMap<>(extents);
     next.remove(name);
     return new RecordCatalog(next);
+  }
+
+  /**
+   * Returns the share of the pages for records that are in use, from 0 to 1. It is 1 if no gap
+   * could take a second copy of the largest record.
+   *
+   * @param stripes how many stripes the device has
+   */
+  double usedShareOfPages(long stripes) {
+    IntSummaryStatistics pages =
+        extents.values().stream().mapToInt(Extent::pages).summaryStatistics();
+    if (pages.getCount() == 0) {
+      return 0;
+    }
+    return allocate(pages.getMax(), stripes).isEmpty()
+        ? 1
+        : (double) pages.getSum() / (double) (stripes * RecordCopies.PAGES_PER_STRIPE - FIRST_PAGE);
   }
 
   /**

@@ -482,6 +482,42 @@ class LeaseDeviceTest {
   }
 
   @Test
+  void theRoomForRecordsIsAsFullAsItsPagesOrItsCatalog() throws Exception {
+    hosts(1, 1);
+    assertThat(recordRoom().used()).as("without an area for records").isLessThan(0.01);
+    long _ = enlargeBy(3);
+    Records records = hosts.getFirst().guestRecords();
+    for (int i = 0; i < 4; i++) {
+      records.replace("r" + i, bytes(160_000)); // 50 of 256 pages
+    }
+    assertThat(recordRoom().used()).isEqualTo(200 / 256.0);
+    assertThat(recordRoom().remedy()).contains("lvextend");
+
+    long _ = enlargeBy(1);
+    assertThat(recordRoom().used()).isEqualTo(200 / 512.0);
+    records.replace("large", bytes(560_000));
+    assertThat(recordRoom().used()).as("without a gap for another large record").isEqualTo(1);
+
+    long _ = enlargeBy(200);
+    writeInCatalogStripe(0, 256, catalogOfGuests(8000));
+    assertThat(recordRoom().part()).contains("catalog");
+    assertThat(recordRoom().used()).isBetween(0.7, 0.75);
+  }
+
+  private LeaseStore.RecordRoom recordRoom() throws IOException {
+    return store(storage).recordRoom().orElseThrow();
+  }
+
+  private static byte[] catalogOfGuests(int guests) {
+    TreeMap<String, RecordCatalog.Extent> extents = new TreeMap<>();
+    for (int i = 0; i < guests; i++) {
+      String name = "record-%s-100-0123abcd".formatted(new UUID(0, i));
+      extents.put(name, new RecordCatalog.Extent(-1, i, 1000 + i, 1));
+    }
+    return new RecordCatalog(extents).encode();
+  }
+
+  @Test
   void aNewDeviceKeepsAQuarterForRecords() throws Exception {
     resize(48L * MIB);
     format(storage);

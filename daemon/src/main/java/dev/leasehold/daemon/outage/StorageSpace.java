@@ -7,6 +7,8 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.cluster.store.LeaseStore.RecordRoom;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LockspaceView;
@@ -44,6 +46,15 @@ public final class StorageSpace implements LeaseListener {
 
   /** A warning ends only at this multiple of its threshold, so that it does not flap. */
   private static final double HYSTERESIS = 1.5;
+
+  /**
+   * A lease device is nearly full if its records use more than this share of their room. A guest's
+   * new record is written before its old one is removed, and many guests may fail over at once.
+   */
+  private static final double RECORDS_WARN_ABOVE = 0.75;
+
+  /** The warning of a lease device ends only at this share, so that it does not flap. */
+  private static final double RECORDS_CLEAR_AT = 0.7;
 
   private final DaemonContext context;
   private final Cluster cluster;
@@ -130,11 +141,40 @@ public final class StorageSpace implements LeaseListener {
     if (cluster.outage().isPresent()
         && hasRenewedSincePoll.getAndSet(false)
         && isMeasuring.compareAndSet(false, true)) {
-      Threads.start("leasehold-free-space", () -> measure(cluster.store().path()));
+      Threads.start("leasehold-free-space", () -> measure(cluster.store()));
     }
   }
 
-  private void measure(String store) {
+  private void measure(LeaseStore store) {
+    try {
+      Optional<RecordRoom> room = store.recordRoom();
+      if (room.isPresent()) {
+        warning = shortageOf(store.path(), room.get(), warning.isPresent());
+        hasPlenty = shortageOf(store.path(), room.get(), true).isEmpty();
+      } else {
+        measureFileSystem(store.path());
+      }
+    } catch (IOException e) {
+      // The last result stays. Some FUSE file systems never have one.
+    } finally {
+      isMeasuring.set(false);
+    }
+  }
+
+  /** Returns the warning of a lease device that has little room left for the records of guests. */
+  static Optional<Problem> shortageOf(String device, RecordRoom room, boolean isReported) {
+    if (room.used() <= (isReported ? RECORDS_CLEAR_AT : RECORDS_WARN_ABOVE)) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        ProblemKind.STORAGE_NEARLY_FULL
+            .problem()
+            .with(Field.STORE, device)
+            .because(room.part() + " is nearly full, and each failover needs room for a new record")
+            .with(Field.REMEDY, room.remedy()));
+  }
+
+  private void measureFileSystem(String store) throws IOException {
     try (OpenDirectory directory = OpenDirectory.onStorage(Path.of(store))) {
       double threshold =
           Math.min((double) ENOUGH_FREE_BYTES, LOW_SHARE * (double) directory.totalSpace());
@@ -150,10 +190,6 @@ public final class StorageSpace implements LeaseListener {
       } else {
         warning = Optional.empty();
       }
-    } catch (IOException e) {
-      // The last result stays. A lease device and some FUSE file systems never have one.
-    } finally {
-      isMeasuring.set(false);
     }
   }
 
