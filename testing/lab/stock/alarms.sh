@@ -32,10 +32,11 @@ object_to() { # WHAT NOTIFICATIONS
   has_objection=yes
 }
 
+# Warnings whose HOST:KIND matches the pattern $expected_warnings do not count.
 no_warning_so_far() {
   local warnings
   fetch_notifications
-  warnings=$(awk -F '|' '$3 != "ok"' sent)
+  warnings=$(awk -F '|' -v expected="^(${expected_warnings-})\$" '$3 != "ok" && ($1 ":" $4) !~ expected' sent)
   [ -z "$warnings" ] || object_to 'a healthy site has warned' "$warnings"
   mark_judged
 }
@@ -51,6 +52,9 @@ open_alarms() {
     $3 != "ok" && $4 !~ endless { open[$1, $4, $5] = $0 }
     END { for (key in open) print open[key] }' sent
 }
+
+has_warned() { fetch_notifications; grep -qE "^$1\|[^|]*\|warning\|$2\|" sent; } # HOST KIND
+have_alarms_ended() { fetch_notifications; [ -z "$(open_alarms)" ]; }
 
 # A scene without an entry in "alarms" must send no warning. Any other must send those alarms, and end all that it has sent.
 judge_notifications() {

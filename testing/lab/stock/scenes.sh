@@ -608,8 +608,21 @@ refuses_upgrade_with_removed_key() {
   on kvm1 "$(head -n 1 remedy)"
 }
 
-scene_upgrade() { # Both hosts have the previous version. kvm1 is upgraded in a drain, and kvm2 under its guest. Then kvm2 dies.
-  local host former
+upgrade_host() { # HOST
+  local former
+  former=$(daemon_pid "$1")
+  install_packages "$1"
+  [ "$(daemon_pid "$1")" != "$former" ] || fail "$1 still runs the daemon of the previous version"
+}
+
+# Only db2 would fail over, because kvm2 cannot read the records of kvm1.
+warns_of_previous_version() {
+  await_output kvm1 'leasehold status' 'host kvm2 takes no guests.* cannot read the records of upgraded hosts'
+  await_output kvm1 'leasehold check' '1 of 3 HA guests would fail over, and 2 would stay down'
+  poll=5 within 300 'the warning about kvm2' has_warned kvm1 host_unfit
+}
+
+scene_upgrade() { # Both hosts have the previous version. kvm1 is upgraded in a drain, and warns until kvm2 is upgraded under its guest. Then kvm2 dies.
   stage_protected "$run/earlier"
   note "from $(dpkg-deb -f "$run"/earlier/leasehold_*.deb Version)"
   refuses_upgrade_with_removed_key
@@ -617,17 +630,21 @@ scene_upgrade() { # Both hosts have the previous version. kvm1 is upgraded in a 
   await_offers
   on kvm1 leasehold drain
   skip_notifications # Only the notifications from the first upgrade on are judged.
-  for host in kvm1 kvm2; do
-    former=$(daemon_pid $host)
-    install_packages $host
-    [ "$(daemon_pid $host)" != "$former" ] || fail "$host still runs the daemon of the previous version"
-    if [ $host = kvm1 ]; then
-      on kvm1 leasehold drain --end --bring-back
-      runs kvm1 web1 && runs kvm1 vault || fail 'the guests that the previous version has moved off kvm1 have not come back'
-    fi
-    await_protection # After the first round, the hosts have different versions.
-    refuses_second_start
-  done
+
+  upgrade_host kvm1
+  on kvm1 leasehold drain --end --bring-back
+  runs kvm1 web1 && runs kvm1 vault || fail 'the guests that the previous version has moved off kvm1 have not come back'
+  [ "$(defined kvm2)" = db2 ] || fail "kvm2 defines $(defined kvm2)"
+  await_protection
+  refuses_second_start
+  warns_of_previous_version
+
+  upgrade_host kvm2
+  await_protection
+  await_offers
+  refuses_second_start
+  poll=5 within 300 'the end of the warnings' have_alarms_ended
+  expected_warnings='kvm1:host_unfit|kvm1:host_loss_not_covered' no_warning_so_far
   sleep 100 # The former guard, or a device that nobody feeds, would have struck by then.
   watchdog_runs kvm1
   watchdog_runs kvm2

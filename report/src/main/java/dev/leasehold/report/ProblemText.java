@@ -318,8 +318,7 @@ public final class ProblemText {
                   .formatted(host, cause),
               "run \"leasehold check\" there");
       case HOST_UNFIT ->
-          new Words(
-              "host %s can start no guest, so none fails over to it: %s".formatted(host, cause));
+          new Words("host %s takes no guests in a failover or a drain: %s".formatted(host, cause));
       case FAILOVER_FAILS ->
           new Words(
               "failover does not work: " + cause,
@@ -498,7 +497,7 @@ public final class ProblemText {
       case FAILOVER_COMING -> "the wait for the failover from host " + subject + " is over";
       case HOST_LOSS_NOT_COVERED ->
           "host " + subject + " no longer runs HA guests that would not fail over";
-      case HOST_UNFIT -> "host " + subject + " can start guests again";
+      case HOST_UNFIT -> "host " + subject + " can take guests again";
       case HOST_DRAINED -> "host " + subject + " is no longer drained";
       default ->
           "the problem %s%s is over"

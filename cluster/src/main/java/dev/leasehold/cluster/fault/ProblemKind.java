@@ -174,7 +174,7 @@ public enum ProblemKind {
   /** Another host of the cluster is alive, but takes no part in failover. */
   HOST_WITHOUT_HA(Severity.WARNING),
 
-  /** A host takes part in failover, but its libvirt can start no guest, or none with leases. */
+  /** A host has HA, but can take no guest: its libvirt or its disk fails, or it is not upgraded. */
   HOST_UNFIT(Severity.WARNING),
 
   /** Failover does not work on this host. */

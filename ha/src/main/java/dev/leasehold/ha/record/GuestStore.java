@@ -650,7 +650,10 @@ public final class GuestStore implements GuestRecords {
         offer.get("fences", Boolean::parseBoolean),
         Verdicts.in(offer),
         offer.all("keys"),
-        offer.find("unfit").map(FailoverObstacle::of),
+        // Version 0.5.0 does not say which format of records it reads.
+        offer.find("record_format").isPresent()
+            ? offer.find("unfit").map(FailoverObstacle::of)
+            : Optional.of(FailoverObstacle.NOT_UPGRADED),
         offer.all("agent", Integer::parseInt));
   }
 
@@ -666,6 +669,7 @@ public final class GuestStore implements GuestRecords {
             .put("room", offer.room().memory())
             .putAll("huge_pages", offer.room().hugePages().stream().map(HugePages::text).toList())
             .put("fences", offer.fences())
+            .put("record_format", "2")
             .putAll("agent", offer.agents().stream().map(String::valueOf).toList())
             .putAll("keys", offer.keys());
     offer.verdicts().putInto(fields);

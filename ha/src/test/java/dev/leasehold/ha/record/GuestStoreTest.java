@@ -17,6 +17,9 @@ import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.ha.host.DiskSuccession;
 import dev.leasehold.ha.host.GuestFiles;
+import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.placement.FailoverForecast;
+import dev.leasehold.ha.placement.Placement.Choice;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.io.LinuxStorage;
@@ -104,6 +107,38 @@ class GuestStoreTest {
             List.of(42, 43));
     store.offer(offer);
     assertThat(store.offers()).contains(offer);
+  }
+
+  @Test
+  void aHostWithVersion050TakesNoGuestsAndLeavesNoCheckPending() throws IOException {
+    store.offer(SampleOffers.of(1, 9000, List.of(WEB), Map.of()));
+    store.offer(SampleOffers.of(2, 9000, List.of(), Map.of()));
+    assertThat(choiceFor(WEB).isPending()).isTrue();
+
+    SealedFiles files =
+        new SealedFiles(
+            RecordDirectory.runtime(Path.of(store.directory()), SealedFiles.MAX_BYTES),
+            key,
+            CLUSTER);
+    RecordKind kind = new RecordKind("offer", 1);
+    Fields upgraded = kind.decode(files.head("host-m2").orElseThrow());
+    Fields old = new Fields();
+    upgraded.keys().stream()
+        .filter(field -> !field.equals("record_format"))
+        .forEach(field -> old.putAll(field, upgraded.all(field)));
+    files.write("host-m2", kind.encode(old), new byte[0]);
+
+    Choice choice = choiceFor(WEB);
+    assertThat(choice.isPending()).isFalse();
+    assertThat(choice.target()).isEmpty();
+    assertThat(choice.obstacle().orElseThrow().message())
+        .startsWith("on kvm2: Leasehold 0.5.0 cannot read the records of upgraded hosts; upgrade");
+  }
+
+  private Choice choiceFor(GuestRecord guest) throws IOException {
+    FailoverFacts facts =
+        new FailoverFacts(List.of(guest), store.offers(), Map.of(), _ -> true, _ -> 0, THEN);
+    return new FailoverForecast(facts).choice(guest.uuid()).orElseThrow();
   }
 
   @Test
