@@ -34,6 +34,12 @@ public final class ConfigFiles {
           ? LIBVIRT.resolve("running")
           : Path.of("/run/libvirt/qemu");
 
+  /** The directory in which libvirt keeps a log for each guest. */
+  public static final Path GUEST_LOGS =
+      RUNNING_GUESTS.startsWith(LIBVIRT)
+          ? LIBVIRT.resolve("log")
+          : Path.of("/var/log/libvirt/qemu");
+
   /** The path of {@code qemu-sanlock.conf}, the file of libvirt's sanlock plugin. */
   public static final Path QEMU_SANLOCK = LIBVIRT.resolve("qemu-sanlock.conf");
 

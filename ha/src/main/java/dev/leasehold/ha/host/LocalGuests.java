@@ -8,6 +8,7 @@ import dev.leasehold.ha.control.GuestProcess;
 import dev.leasehold.ha.control.LocalProcesses;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.libvirt.client.GuestLog;
 import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.domain.DirectoryChanges;
@@ -237,11 +238,11 @@ public final class LocalGuests implements LocalProcesses {
 
   @Override
   public Optional<GuestWatch.Ending> endingOf(Guest exitedProcess) {
-    boolean isCleanedUp =
-        DomainStatus.read(ConfigFiles.RUNNING_GUESTS, exitedProcess.name())
-            .filter(it -> it.pid() == exitedProcess.pid())
-            .isEmpty();
-    return watch.endingOf(exitedProcess, isCleanedUp);
+    Optional<DomainStatus> status =
+        DomainStatus.read(ConfigFiles.RUNNING_GUESTS, exitedProcess.name());
+    boolean isCleanedUp = status.filter(it -> it.pid() == exitedProcess.pid()).isEmpty();
+    GuestLog guestLog = GuestLog.of(exitedProcess.name(), isCleanedUp && status.isPresent());
+    return watch.endingOf(exitedProcess, isCleanedUp, guestLog);
   }
 
   @Override

@@ -17,16 +17,19 @@ public enum DomainState {
   PAUSED_BY_WATCHDOG,
   /** The guest's kernel has panicked, and its QEMU process is still there. */
   PANICKED,
-  /** The guest has powered off, or a signal has ended its QEMU. Only events tell the two apart. */
+  /** The guest has powered off, or a signal has ended its QEMU. Its events or log tell which. */
   SHUT_DOWN,
-  /** The guest was destroyed, saved, migrated or reverted. */
+  /** The guest was destroyed, saved or reverted. */
   ENDED_BY_COMMAND,
+
+  /** The guest has migrated to another host. */
+  MIGRATED,
 
   /** The guest's last start has failed, or it has not arrived in a migration. */
   START_FAILED,
   /** The guest's QEMU has crashed or was killed. */
   CRASHED,
-  /** The guest has no process, and libvirt has forgotten why, or does not know the guest. */
+  /** The guest has no process, and libvirt cannot say why, or does not know the guest. */
   UNKNOWN;
 
   /** Whether libvirt believes that the guest has a process. */
@@ -41,7 +44,7 @@ public enum DomainState {
       case PAUSED_BY_IO_ERROR -> Optional.of(Halt.IO_ERROR);
       case PAUSED_BY_WATCHDOG -> Optional.of(Halt.WATCHDOG);
       case PANICKED -> Optional.of(Halt.PANIC);
-      case RUNNING, PAUSED, SHUT_DOWN, ENDED_BY_COMMAND, START_FAILED, CRASHED, UNKNOWN ->
+      case RUNNING, PAUSED, SHUT_DOWN, ENDED_BY_COMMAND, MIGRATED, START_FAILED, CRASHED, UNKNOWN ->
           Optional.empty();
     };
   }

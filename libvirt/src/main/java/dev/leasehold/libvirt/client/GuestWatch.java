@@ -12,7 +12,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
-import java.util.stream.Collectors;
 
 /**
  * Follows the guests of this host by libvirt's events. It says why a process has ended, reports the
@@ -20,14 +19,15 @@ import java.util.stream.Collectors;
  * paused.
  *
  * <p>An event never proves that a guest has ended; the caller must have seen its process exit.
- * Events are lost while there is no connection, so all guests are read again after each reconnect.
- * This class does its I/O through ports. One task calls {@link #work}, which may wait for libvirt.
- * The other methods never block, and any thread may call them.
+ * Events are lost while there is no connection, so all guests are read again after each reconnect,
+ * and the {@link GuestLog} fills the gap. This class does its I/O through ports. One task calls
+ * {@link #work}, which may wait for libvirt. The other methods never block, and any thread may call
+ * them.
  */
 public final class GuestWatch implements Libvirt.Listener {
   /**
-   * How long to wait for libvirt's events after a QEMU has exited, if the guest's state does not
-   * tell a crash from a shutdown.
+   * How long to wait for libvirt's events after a QEMU has exited, if neither the guest's state nor
+   * its log tells a crash from a stop.
    */
   private static final Duration LATE_EVENT = Duration.ofSeconds(10);
 
@@ -59,11 +59,19 @@ public final class GuestWatch implements Libvirt.Listener {
     /** The process was the source of a migration that libvirt has completed. */
     MIGRATED,
 
-    /** The last start of the guest has failed. That may have been the start of a later process. */
+    /** The process was the source of a migration that libvirt has completed. */
+    MIGRATED,
+
+    /**
+     * The last start or incoming migration of the guest has failed. That may have been the start of
+     * a later process.
+     */
     START_FAILED,
+
     /** QEMU has crashed, or a signal that libvirt did not send has ended it. */
     CRASHED,
-    /** The events were missed, and libvirt has forgotten the reason. */
+
+    /** Neither the events, nor the guest's state, nor its log proves one of the other ends. */
     UNKNOWN
   }
 
@@ -99,11 +107,14 @@ public final class GuestWatch implements Libvirt.Listener {
 
   /** What libvirt's events have reported so far about the latest QEMU process of a guest. */
   private enum ProcessHistory {
-    ARRIVING,
+    INCOMING,
     SIGNALLED,
-    POWERED_OFF,
     ENDED_AS_INTENDED,
-    CRASHED
+    MIGRATED,
+    CRASHED,
+
+    /** A process that a migration has brought has failed. It may have run the guest. */
+    INCOMING_CRASHED
   }
 
   /** The open question why a QEMU process has exited, and libvirt's answer once it has come. */
@@ -111,9 +122,6 @@ public final class GuestWatch implements Libvirt.Listener {
     private final long since;
     private Optional<DomainState> answer = Optional.empty();
     private boolean isWanted;
-
-    /** Whether a {@code destroy} may have been under way, which a restarted libvirt forgets. */
-    private boolean wasSignalled;
 
     Inquiry(long since) {
       this.since = since;
@@ -139,14 +147,6 @@ public final class GuestWatch implements Libvirt.Listener {
   private final Set<String> toRead = new LinkedHashSet<>();
   private boolean readsAll;
   private long errorsReadAt;
-  private boolean hasLibvirtStarted;
-
-  /**
-   * The processes that were alive when libvirt was last started. A {@code destroy} that overtakes
-   * libvirt's reconnect to such a process sends no event, and libvirt calls it a crash.
-   */
-  private Set<Guest> survivors = Set.of();
-
   private Availability availability = Availability.DORMANT;
   private long availabilitySince;
   private boolean wasConnected;
@@ -163,10 +163,6 @@ public final class GuestWatch implements Libvirt.Listener {
 
   @Override
   public synchronized void availability(Availability now) {
-    if (availability == Availability.STOPPED && now != Availability.STOPPED) {
-      hasLibvirtStarted = true;
-      port.wake();
-    }
     availability = now;
     availabilitySince = port.nanos();
     if (now == Availability.CONNECTED) {
@@ -199,24 +195,24 @@ public final class GuestWatch implements Libvirt.Listener {
 
   private static Optional<ProcessHistory> next(
       Optional<ProcessHistory> before, LifecycleEvent event) {
-    boolean wasSignalled = before.equals(Optional.of(ProcessHistory.SIGNALLED));
-    boolean wasArriving = before.equals(Optional.of(ProcessHistory.ARRIVING));
+    ProcessHistory last = before.orElse(null);
     return switch (event) {
-      case STARTED, RESUMED -> Optional.empty();
-      case ARRIVING -> Optional.of(ProcessHistory.ARRIVING);
-      // A guest that has migrated in a paused state is suspended when it has arrived.
-      case SUSPENDED, HALTED -> before.filter(_ -> !wasArriving);
-      case SHUTDOWN_BY_GUEST -> Optional.of(ProcessHistory.POWERED_OFF);
-      // libvirt itself signals the QEMU of a guest that has powered off, or failed to arrive.
+      case STARTED -> Optional.empty();
+      case ARRIVING -> Optional.of(ProcessHistory.INCOMING);
+      case RESUMED -> before.filter(ProcessHistory.INCOMING::equals);
+      case SUSPENDED, HALTED -> before;
+      case SHUTDOWN_BY_GUEST, STOPPED_BY_COMMAND -> Optional.of(ProcessHistory.ENDED_AS_INTENDED);
+      case STOPPED_BY_MIGRATION -> Optional.of(ProcessHistory.MIGRATED);
+      // libvirt itself signals the QEMU of a guest that has powered off.
       case SHUTDOWN_BY_HOST ->
-          before
-              .filter(it -> wasArriving || it == ProcessHistory.POWERED_OFF)
-              .or(() -> Optional.of(ProcessHistory.SIGNALLED));
+          last == ProcessHistory.ENDED_AS_INTENDED ? before : Optional.of(ProcessHistory.SIGNALLED);
       case STOPPED_AFTER_SHUTDOWN ->
-          Optional.of(wasSignalled ? ProcessHistory.CRASHED : ProcessHistory.ENDED_AS_INTENDED);
-      case STOPPED_BY_COMMAND -> Optional.of(ProcessHistory.ENDED_AS_INTENDED);
+          last == ProcessHistory.SIGNALLED ? Optional.of(ProcessHistory.CRASHED) : before;
       case STOPPED_BY_FAILURE ->
-          Optional.of(wasArriving ? ProcessHistory.ENDED_AS_INTENDED : ProcessHistory.CRASHED);
+          Optional.of(
+              last == ProcessHistory.INCOMING
+                  ? ProcessHistory.INCOMING_CRASHED
+                  : ProcessHistory.CRASHED);
     };
   }
 
@@ -251,38 +247,52 @@ public final class GuestWatch implements Libvirt.Listener {
    *
    * @param process a process that is known to have exited
    * @param isCleanedUp whether libvirt has removed the status file of that process
+   * @param log the guest's log, which the caller has read after the status file
    */
-  public synchronized Optional<Ending> endingOf(Guest process, boolean isCleanedUp) {
+  public synchronized Optional<Ending> endingOf(Guest process, boolean isCleanedUp, GuestLog log) {
     Inquiry inquiry = inquiries.computeIfAbsent(process, _ -> new Inquiry(port.nanos()));
     forgetOldest(inquiries.keySet());
     ProcessHistory history = histories.get(process.name());
-    inquiry.wasSignalled |= history == ProcessHistory.SIGNALLED;
     Optional<Ending> ending;
-    if (history == ProcessHistory.ENDED_AS_INTENDED || history == ProcessHistory.POWERED_OFF) {
+    if (history == ProcessHistory.ENDED_AS_INTENDED) {
       ending = Optional.of(Ending.INTENDED);
+    } else if (history == ProcessHistory.MIGRATED) {
+      ending = Optional.of(Ending.MIGRATED);
     } else if (isCleanedUp) {
-      ending = byState(process, inquiry, history == ProcessHistory.CRASHED);
+      ending = byState(inquiry, Optional.ofNullable(history), log);
     } else {
       // Without libvirt nobody can destroy a guest, and a guest that powers off keeps its process.
+      // Only a command that libvirt had begun before it went away can have ended the process.
       boolean staysAway =
           availability.isUnavailable()
               && isOver(availabilitySince, STAYS_AWAY)
-              && isOver(inquiry.since, STAYS_AWAY)
-              && (history == ProcessHistory.CRASHED || (history == null && !inquiry.wasSignalled));
-      ending = Optional.of(Ending.CRASHED).filter(_ -> staysAway);
+              && isOver(inquiry.since, STAYS_AWAY);
+      Ending byEvents = history == ProcessHistory.SIGNALLED ? Ending.UNKNOWN : Ending.CRASHED;
+      ending = Optional.of(log.ending().orElse(byEvents)).filter(_ -> staysAway);
     }
     ending.ifPresent(_ -> inquiries.remove(process));
     return ending;
   }
 
   /**
-   * Decides why a QEMU has exited, by the guest's state in libvirt, and by the events where that
-   * state is ambiguous. The state comes first, because QEMU's user can forge an event by the name
-   * of a guest (SECURITY.md).
+   * Decides why a QEMU has exited, by the guest's state in libvirt, and by the log and the events
+   * where that state is ambiguous. The state comes first, because QEMU's user can forge lines of
+   * the log, and an event by the name of a guest (SECURITY.md).
    */
-  private Optional<Ending> byState(Guest process, Inquiry inquiry, boolean hasCrashEvents) {
-    boolean isEventOverdue = isOver(inquiry.since, LATE_EVENT);
+  private Optional<Ending> byState(
+      Inquiry inquiry, Optional<ProcessHistory> history, GuestLog log) {
+    boolean wasIncoming = history.equals(Optional.of(ProcessHistory.INCOMING_CRASHED));
+    boolean hasCrashEvents = wasIncoming || history.equals(Optional.of(ProcessHistory.CRASHED));
+    Optional<Ending> byEvents = Optional.of(Ending.CRASHED).filter(_ -> hasCrashEvents);
+    // Without libvirt's state, a crash in the log may be a forgery that hides a person's command.
+    Optional<Ending> withoutState =
+        log.ending()
+            .filter(it -> it != Ending.CRASHED && it != Ending.UNKNOWN)
+            .filter(it -> it != Ending.START_FAILED || !wasIncoming)
+            .or(() -> byEvents);
+
     // libvirt may still be cleaning up, or somebody may have started the guest again.
+    boolean isEventOverdue = isOver(inquiry.since, LATE_EVENT);
     Optional<DomainState> state = inquiry.answer.filter(it -> !it.hasProcess() || isEventOverdue);
     if (state.isEmpty()) {
       inquiry.answer = Optional.empty();
@@ -291,30 +301,35 @@ public final class GuestWatch implements Libvirt.Listener {
       // A libvirt that is started again will have forgotten the reason.
       boolean hasExited =
           availability == Availability.STOPPED || availability == Availability.DORMANT;
-      boolean isHopeless = isOver(inquiry.since, hasExited ? LATE_EVENT : LATE_ANSWER);
-      return hasCrashEvents
-          ? Optional.of(Ending.CRASHED).filter(_ -> availability.isUnavailable() || isHopeless)
-          : Optional.of(Ending.UNKNOWN).filter(_ -> isHopeless);
+      return isOver(inquiry.since, hasExited ? LATE_EVENT : LATE_ANSWER)
+          ? withoutState.or(() -> Optional.of(Ending.UNKNOWN))
+          : withoutState.filter(_ -> availability.isUnavailable());
     }
-    Ending withoutEvents =
+    // A log with another reason than the state is that of an earlier process, as on a full disk.
+    Optional<Ending> byLog =
+        log.ending().filter(it -> log.reason().equals(state) && it != Ending.UNKNOWN);
+    Optional<Ending> ending =
         switch (state.get()) {
-          case CRASHED ->
-              inquiry.wasSignalled || survivors.contains(process) ? Ending.UNKNOWN : Ending.CRASHED;
-          case UNKNOWN -> Ending.UNKNOWN;
-          case START_FAILED -> Ending.START_FAILED;
-          default -> Ending.INTENDED;
+          case ENDED_BY_COMMAND -> Optional.of(Ending.INTENDED);
+          case MIGRATED -> Optional.of(Ending.MIGRATED);
+          case START_FAILED -> Optional.of(wasIncoming ? Ending.CRASHED : Ending.START_FAILED);
+          // A libvirt that has died during a destroy leaves this state too, but no event.
+          case CRASHED -> byEvents.or(() -> byLog);
+          // The events of a signal without its line are the monitor's "quit", or a signal to a
+          // QEMU that has lost its log with virtlogd.
+          case SHUT_DOWN ->
+              hasCrashEvents && byLog.isPresent() && log.signal().isEmpty()
+                  ? Optional.empty()
+                  : byLog.or(() -> byEvents);
+          default -> withoutState;
         };
-    boolean isAmbiguous = withoutEvents == Ending.UNKNOWN || state.get() == DomainState.SHUT_DOWN;
-    if (isAmbiguous && hasCrashEvents) {
-      return Optional.of(Ending.CRASHED);
-    }
-    return Optional.of(withoutEvents).filter(_ -> !isAmbiguous || isEventOverdue);
+    return ending.or(() -> Optional.of(Ending.UNKNOWN).filter(_ -> isEventOverdue));
   }
 
   /** Forgets how the last process of a guest has ended, because the guest has a new one. */
   public synchronized void hasNewProcess(String guest) {
     histories.computeIfPresent(
-        guest, (_, history) -> history == ProcessHistory.ARRIVING ? history : null);
+        guest, (_, history) -> history == ProcessHistory.INCOMING ? history : null);
     inquiries.keySet().removeIf(process -> process.name().equals(guest));
   }
 
@@ -337,7 +352,6 @@ public final class GuestWatch implements Libvirt.Listener {
    * @return whether this must be called again in about a second, even if nobody wakes the caller
    */
   public boolean work() {
-    noteSurvivors();
     forgetEnded();
     if (availability() == Availability.CONNECTED) {
       // A call about a halted guest may hang with its storage, so the questions why other guests
@@ -354,20 +368,6 @@ public final class GuestWatch implements Libvirt.Listener {
     }
     synchronized (this) {
       return !halted.isEmpty() || !toRead.isEmpty();
-    }
-  }
-
-  private void noteSurvivors() {
-    synchronized (this) {
-      if (!hasLibvirtStarted) {
-        return;
-      }
-      hasLibvirtStarted = false;
-    }
-    Set<Guest> alive =
-        port.names().stream().flatMap(name -> port.find(name).stream()).collect(Collectors.toSet());
-    synchronized (this) {
-      survivors = alive;
     }
   }
 

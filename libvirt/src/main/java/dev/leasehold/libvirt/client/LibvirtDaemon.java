@@ -31,14 +31,19 @@ interface LibvirtDaemon {
   /** Says what the daemon's process does now. */
   Presence presence();
 
-  /** Returns the daemon of this host. Its pid file lies in a directory of root's. */
-  static LibvirtDaemon ofThisHost() {
+  /** Returns the directory of the daemon's pid file on this host, which is root's. */
+  static Path pidDirectory() {
     boolean isOfSystem = ConfigFiles.RUNNING_GUESTS.startsWith("/run/libvirt");
+    return isOfSystem ? Path.of("/run") : ConfigFiles.LIBVIRT;
+  }
+
+  /** Returns the daemon of this host. */
+  static LibvirtDaemon ofThisHost() {
     SystemProgram programs =
         Files.isDirectory(Path.of("/run/systemd/system"))
             ? SystemProgram.within(5)
             : _ -> Optional.empty();
-    return in(isOfSystem ? Path.of("/run") : ConfigFiles.LIBVIRT, programs);
+    return in(pidDirectory(), programs);
   }
 
   /** Returns the daemon whose pid file lies in a directory. */

@@ -19,8 +19,11 @@ public enum LifecycleEvent {
   SHUTDOWN_BY_HOST,
   /** The process has ended after one of the two shutdowns, and no command of libvirt ended it. */
   STOPPED_AFTER_SHUTDOWN,
-  /** The process has ended because the guest was destroyed, saved, migrated or reverted. */
+  /** The process has ended because the guest was destroyed, saved or reverted. */
   STOPPED_BY_COMMAND,
+
+  /** The process has ended because the guest has migrated to another host. */
+  STOPPED_BY_MIGRATION,
   /** The process has ended by a crash, by SIGKILL, or because its incoming migration has failed. */
   STOPPED_BY_FAILURE
 }

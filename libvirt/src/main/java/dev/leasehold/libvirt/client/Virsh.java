@@ -150,9 +150,11 @@ public final class Virsh implements Libvirt {
       case 5 ->
           switch (reason) {
             case 1 -> DomainState.SHUT_DOWN;
-            case 2, 4, 5, 7 -> DomainState.ENDED_BY_COMMAND;
+            case 2, 5, 7 -> DomainState.ENDED_BY_COMMAND;
+            case 4 -> DomainState.MIGRATED;
             case 6 -> DomainState.START_FAILED;
-            case 3, 8 -> DomainState.CRASHED; // With 8, a restarted libvirt has killed the guest.
+            case 3 -> DomainState.CRASHED;
+            // That includes 8, which a destroy leaves if it overtakes libvirt's reconnect.
             default -> DomainState.UNKNOWN;
           };
       case 6 -> DomainState.PANICKED;

@@ -23,12 +23,6 @@ import java.util.stream.Stream;
 final class VirshEvents implements Libvirt.Subscription {
   private static final Duration POLL = Duration.ofMillis(500);
 
-  /**
-   * A stopped libvirt is polled this often, so that its start is noticed before it can destroy a
-   * guest.
-   */
-  private static final Duration POLL_WHILE_STOPPED = Duration.ofMillis(100);
-
   private static final Duration MAX_PAUSE = Duration.ofSeconds(8);
 
   /** After this long without a connection, a daemon that runs counts as unresponsive. */
@@ -93,7 +87,7 @@ final class VirshEvents implements Libvirt.Subscription {
       report(presence);
       if (presence != Presence.RUNNING || listen(absentAt)) {
         absentAt = System.nanoTime();
-        pause = is(Availability.STOPPED) ? POLL_WHILE_STOPPED : POLL;
+        pause = POLL;
       } else if (pause.compareTo(MAX_PAUSE) < 0) {
         pause = pause.multipliedBy(2);
       }
@@ -211,6 +205,7 @@ final class VirshEvents implements Libvirt.Subscription {
               switch (detail) {
                 case "Shutdown" -> LifecycleEvent.STOPPED_AFTER_SHUTDOWN;
                 case "Crashed", "Failed" -> LifecycleEvent.STOPPED_BY_FAILURE;
+                case "Migrated" -> LifecycleEvent.STOPPED_BY_MIGRATION;
                 default -> LifecycleEvent.STOPPED_BY_COMMAND;
               };
           default -> null;

@@ -155,6 +155,23 @@ public final class LibvirtFiles {
         });
   }
 
+  /**
+   * The last 64 KiB of a file of root's, such as a log, with one character for each byte; empty if
+   * the file is missing, refused, or cannot be read.
+   */
+  public static Optional<String> tail(Path directory, String file) {
+    return inDirectoryOf(
+        directory,
+        file,
+        (open, name) -> {
+          try (FileChannel channel = open.readIf(name, DirectoryEntry::hasTrustedOwner)) {
+            channel.position(Math.max(0, channel.size() - ORDINARY_BYTES));
+            byte[] bytes = Channels.newInputStream(channel).readNBytes(ORDINARY_BYTES);
+            return Optional.of(new String(bytes, StandardCharsets.ISO_8859_1));
+          }
+        });
+  }
+
   @FunctionalInterface
   private interface FileAccess<T> {
     Optional<T> to(OpenDirectory directory, String file) throws IOException;

@@ -327,6 +327,7 @@ final class Walls {
           "FirmwareState",
           "OpenFirmwareFiles",
           "LibvirtFiles",
+          "GuestLog",
           "StatusFile",
           "SnapshotList",
           "FirstStatus",

@@ -67,14 +67,48 @@ class LibvirtFaultsTest {
     cluster.kill("TERM", "terminated");
 
     assertThat(awaitRestartOnSameHost("terminated")).contains("leasehold ha terminated off");
-    for (String guest : List.of("destroyed", "off")) {
-      assertThat(cluster.events("a", guest)).isEmpty();
-      assertThat(cluster.processes(guest)).isEmpty();
-    }
+    assertStayDownSilently("destroyed", "off");
   }
 
   @Test
   @Order(2)
+  void endsWithoutEventsAreKnownFromTheLog() {
+    cluster.startOnA("unseen-destroyed", "unseen-off", "unseen-terminated", "survivor");
+    cluster.awaitState("survivor", "running");
+    lab.run("stop-svc", "a", "virtlockd").succeeded();
+    try {
+      cluster.kill("TERM", "unseen-terminated");
+      lab.virsh("a", "shutdown unseen-off; undefine unseen-destroyed; destroy unseen-destroyed")
+          .succeeded();
+      cluster.await(
+          "a",
+          "the end of three guests",
+          () -> lab.sh("a", "virsh list --name").strip().equals("survivor"));
+    } finally {
+      lab.run("start-svc", "a", "virtlockd").succeeded();
+    }
+    awaitRestartOnSameHost("unseen-terminated");
+    cluster.awaitState("unseen-off", "stopped");
+
+    List<String> oldListener = eventListenersOfA();
+    lab.run("stop-svc", "a", "libvirtd", "KILL").succeeded();
+    lab.run("start-svc", "a", "libvirtd").succeeded();
+    cluster.await("a", "a new listener", () -> !oldListener.containsAll(eventListenersOfA()));
+    // A frozen listener misses the crash, as does one that has yet to connect.
+    String listener = eventListenersOfA().getFirst();
+    lab.sh("a", "kill -STOP " + listener);
+    try {
+      cluster.kill("KILL", "survivor");
+      cluster.await("a", "a restart", () -> !hostsThatRestarted("survivor").isEmpty());
+    } finally {
+      lab.on("a", "kill", "-CONT", listener);
+    }
+    assertStayDownSilently("unseen-destroyed", "unseen-off");
+    awaitUnfitHosts();
+  }
+
+  @Test
+  @Order(3)
   void aCrashIsNoticedWhileTheLogsAreFull() {
     lab.sh("a", "mount -t tmpfs -o size=64k tmpfs " + QEMU_LOGS);
     try {
@@ -93,7 +127,7 @@ class LibvirtFaultsTest {
   }
 
   @Test
-  @Order(3)
+  @Order(4)
   void failedWritesAreReportedAndOnlyAnHaGuestThatLackedSpaceIsResumed() throws IOException {
     cluster.startOnA("broken", "plain", "full");
     lab.leasehold("a", "ha", "plain", "off").succeeded();
@@ -143,7 +177,7 @@ class LibvirtFaultsTest {
   }
 
   @Test
-  @Order(4)
+  @Order(5)
   void aPreservedPanicIsReportedWithItsCause() {
     cluster.startOnA("panicked");
 
@@ -155,7 +189,7 @@ class LibvirtFaultsTest {
   }
 
   @Test
-  @Order(5)
+  @Order(6)
   void aPauseByTheGuestsWatchdogIsReportedButAPauseByAPersonIsNot() {
     cluster.startOnA("asleep", "hung");
     lab.virsh("a", "suspend", "asleep").succeeded();
@@ -172,7 +206,7 @@ class LibvirtFaultsTest {
   }
 
   @Test
-  @Order(6)
+  @Order(7)
   void aCrashIsNoticedWhileLibvirtdIsStopped() {
     cluster.startOnA("orphan");
     cluster.awaitState("orphan", "running");
@@ -201,7 +235,7 @@ class LibvirtFaultsTest {
   }
 
   @Test
-  @Order(7)
+  @Order(8)
   void aHostWhoseLibvirtHasLostItsLockManagerIsNotProtected() {
     cluster.startOnA("leased"); // This guest keeps its leases, but the next guest would get none.
     assertThat(unsafeFindingsOfB()).isEmpty();
@@ -227,7 +261,7 @@ class LibvirtFaultsTest {
   }
 
   @Test
-  @Order(8)
+  @Order(9)
   void aDeniedImageIsAnAlarmAndAForeignFileLockIsNamed() {
     String image = LibvirtLab.IMAGES + "/denied.raw";
     cluster.startOnA("denied");
@@ -261,7 +295,7 @@ class LibvirtFaultsTest {
 
   /** Host c is drained until host a counts as dead, so that host b is the only other candidate. */
   @Test
-  @Order(9) // This test switches host a off.
+  @Order(10) // This test switches host a off.
   void aHostWhoseLibvirtdHangsTakesNoGuest() {
     cluster.startOnA("lost");
     lab.leasehold("c", "drain").succeeded();
@@ -294,6 +328,18 @@ class LibvirtFaultsTest {
 
     cluster.awaitEnd("b", "host_unfit", "labb");
     assertThat(cluster.processes("lost")).containsExactly("c");
+  }
+
+  /** Returns the pids of the virsh through which the daemon of host a gets libvirt's events. */
+  private List<String> eventListenersOfA() {
+    return lab.on("a", "pgrep", "-f", "^[^ ]*virsh .*--event lifecycle").output().lines().toList();
+  }
+
+  private void assertStayDownSilently(String... guests) {
+    for (String guest : guests) {
+      assertThat(cluster.events("a", guest)).isEmpty();
+      assertThat(cluster.processes(guest)).isEmpty();
+    }
   }
 
   /** Waits until host a has restarted a crashed guest, and returns the line of that event. */

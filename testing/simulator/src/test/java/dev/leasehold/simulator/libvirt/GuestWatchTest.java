@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.libvirt.client.Availability;
 import dev.leasehold.libvirt.client.DomainState;
+import dev.leasehold.libvirt.client.GuestLog;
 import dev.leasehold.libvirt.client.GuestWatch.Ending;
 import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.client.LibvirtException;
@@ -17,6 +18,7 @@ import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** What the real {@code GuestWatch} concludes from the events and states of a simulated libvirt. */
@@ -53,13 +55,69 @@ class GuestWatchTest {
   }
 
   @Test
-  void neitherDestroyNorAShutdownNorAFailedArrivalIsACrash() {
+  void neitherADestroyNorAShutdownNorAMigrationIsACrash() {
     assertThat(after(libvirt::destroy)).contains(Ending.INTENDED);
     host.boot();
     assertThat(after(libvirt::powerOff)).contains(Ending.INTENDED);
     host.boot();
-    libvirt.destroy();
-    assertThat(after(libvirt::failToArrive)).contains(Ending.START_FAILED);
+    assertThat(after(libvirt::migrateAway)).contains(Ending.MIGRATED);
+  }
+
+  @Test
+  void anIncomingProcessThatFailsHasCrashedBecauseItMayHaveRunTheGuest() {
+    libvirt.migrateAway();
+    libvirt.beginToArrive();
+    host.pass(5);
+    assertThat(after(libvirt::failToArrive)).contains(Ending.CRASHED);
+  }
+
+  @Test
+  void aFailedArrivalWithoutEventsIsAFailedStart() {
+    libvirt.migrateAway();
+    libvirt.beginToArrive();
+    assertThat(after(() -> host.whileTheDaemonIsDown(libvirt::failToArrive)))
+        .contains(Ending.START_FAILED);
+  }
+
+  @Test
+  void aSigtermWhileTheDaemonRestartsIsACrash() {
+    assertThat(after(() -> host.whileTheDaemonIsDown(libvirt::sigterm))).contains(Ending.CRASHED);
+  }
+
+  @Test
+  void aCrashJustAfterARestartOfLibvirtIsACrash() {
+    libvirt.leave(Availability.STOPPED);
+    libvirt.beginToStart();
+    host.tick(true);
+    libvirt.sigkill();
+    assertThat(after(libvirt::connect)).contains(Ending.CRASHED);
+  }
+
+  @Test
+  void theEventsOfASignalThatQemuHasNotLoggedProveNothing() {
+    assertThat(after(libvirt::quit)).contains(Ending.UNKNOWN);
+  }
+
+  @Test
+  void aForgedLogTurnsNoDestroyIntoACrash() {
+    GuestLog crash = new GuestLog(Optional.of(DomainState.CRASHED), Optional.empty());
+    host.whileTheDaemonIsDown(libvirt::destroy);
+    assertThat(after(() -> libvirt.write(crash))).contains(Ending.INTENDED);
+
+    host.boot();
+    host.whileTheDaemonIsDown(libvirt::destroy);
+    libvirt.restart();
+    assertThat(after(() -> libvirt.write(crash))).contains(Ending.UNKNOWN);
+  }
+
+  @Test
+  void theLoggedEndOfAnEarlierProcessExplainsNoCrash() {
+    assertThat(after(libvirt::destroy)).contains(Ending.INTENDED);
+    libvirt.fillLog();
+    host.boot();
+    assertThat(after(libvirt::sigterm)).contains(Ending.CRASHED);
+    host.boot();
+    assertThat(after(() -> host.whileTheDaemonIsDown(libvirt::sigkill))).contains(Ending.UNKNOWN);
   }
 
   @ParameterizedTest
@@ -84,7 +142,7 @@ class GuestWatchTest {
     host.pass(20);
     libvirt.leave(Availability.STOPPED);
     host.pass(20);
-    assertThat(after(libvirt::restart)).isPresent().get().isNotEqualTo(Ending.CRASHED);
+    assertThat(after(libvirt::restart)).contains(Ending.INTENDED);
   }
 
   @Test
@@ -112,12 +170,13 @@ class GuestWatchTest {
     assertThat(after(libvirt::restart)).contains(Ending.INTENDED);
   }
 
-  @Test
-  void aDestroyThatOvertakesTheReconnectOfLibvirtIsNoCrash() {
+  @ParameterizedTest
+  @CsvSource({"false, INTENDED", "true, UNKNOWN"})
+  void aDestroyThatOvertakesTheReconnectOfLibvirtIsNoCrash(boolean hangs, Ending ending) {
     libvirt.leave(Availability.STOPPED);
     libvirt.beginToStart();
     host.tick(true);
-    assertThat(after(libvirt::destroyDuringReconnect)).contains(Ending.UNKNOWN);
+    assertThat(after(() -> libvirt.destroyDuringReconnect(hangs))).contains(ending);
   }
 
   @Test
@@ -209,8 +268,8 @@ class GuestWatchTest {
   }
 
   /**
-   * Events come late or are lost, and libvirt and the daemon are restarted. An intended end is
-   * never a crash, a crash with all its events is always one, and each end is explained at last.
+   * Events come late or are lost, and libvirt and the daemon are restarted. A stop and a migration
+   * are always known. A crash is never taken for either, and is known if no connection was lost.
    */
   @Test
   void noSeedRestartsAGuestThatWasStoppedOnPurpose() {
@@ -222,7 +281,9 @@ class GuestWatchTest {
         seen.add(playOneRun(random, dice, "seed " + seed + ", run " + run));
       }
     }
-    assertThat(seen).containsExactlyInAnyOrder(Ending.INTENDED, Ending.CRASHED, Ending.UNKNOWN);
+    assertThat(seen)
+        .containsExactlyInAnyOrder(
+            Ending.INTENDED, Ending.MIGRATED, Ending.CRASHED, Ending.UNKNOWN);
   }
 
   private static Ending playOneRun(WatchedHost host, Dice dice, String what) {
@@ -238,6 +299,11 @@ class GuestWatchTest {
             ? List.of(libvirt::powerOff)
             : List.of(libvirt::powerOff, libvirt::destroy);
     Runnable end = dice.pick(isCrash ? List.of(libvirt::sigterm, libvirt::sigkill) : intended);
+    Ending truth = isCrash ? Ending.CRASHED : Ending.INTENDED;
+    if (!libvirt.isUnavailable() && dice.chance(0.2)) {
+      end = libvirt::migrateAway;
+      truth = Ending.MIGRATED;
+    }
     if (dice.chance(0.1)) {
       host.whileTheDaemonIsDown(end);
       isDisturbed = true;
@@ -251,10 +317,10 @@ class GuestWatchTest {
     host.pass(15);
     assertThat(host.ending()).as(what).isPresent();
     Ending said = host.ending().orElseThrow();
-    if (!isDisturbed) {
-      assertThat(said).as(what).isEqualTo(isCrash ? Ending.CRASHED : Ending.INTENDED);
-    } else if (!isCrash) {
-      assertThat(said).as(what).isNotEqualTo(Ending.CRASHED);
+    if (isDisturbed && truth == Ending.CRASHED) {
+      assertThat(said).as(what).isIn(Ending.CRASHED, Ending.UNKNOWN);
+    } else {
+      assertThat(said).as(what).isEqualTo(truth);
     }
     return said;
   }

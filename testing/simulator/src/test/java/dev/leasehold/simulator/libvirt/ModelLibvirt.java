@@ -4,6 +4,8 @@ package dev.leasehold.simulator.libvirt;
 import dev.leasehold.libvirt.client.Availability;
 import dev.leasehold.libvirt.client.Bitmap;
 import dev.leasehold.libvirt.client.DomainState;
+import dev.leasehold.libvirt.client.GuestLog;
+import dev.leasehold.libvirt.client.GuestLog.Sender;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.client.LifecycleEvent;
@@ -22,8 +24,8 @@ import java.util.function.BooleanSupplier;
 
 /**
  * The simulator's side of the port: a libvirt with one guest, which sends the events and keeps the
- * states of docs/spec/libvirt-api.md. It has no clock; events arrive when {@link #deliver} is
- * called.
+ * states and the log of docs/spec/libvirt-api.md. It has no clock; events arrive when {@link
+ * #deliver} is called.
  */
 final class ModelLibvirt implements Libvirt {
   static final String NAME = "web";
@@ -41,6 +43,8 @@ final class ModelLibvirt implements Libvirt {
   /** Whether the guest has powered off while libvirt was away, so that its QEMU waits for it. */
   private boolean isPoweredOff;
 
+  private GuestLog log = GuestLog.SILENT;
+  private boolean isLogFull;
   private boolean isStorageFull;
   private int resumes;
 
@@ -57,6 +61,10 @@ final class ModelLibvirt implements Libvirt {
 
   boolean hasStatusFile() {
     return hasStatusFile;
+  }
+
+  GuestLog log() {
+    return log;
   }
 
   boolean isUnavailable() {
@@ -79,10 +87,14 @@ final class ModelLibvirt implements Libvirt {
     send(LifecycleEvent.RESUMED, LifecycleEvent.STARTED);
   }
 
-  /** A migration to this host begins, and fails before the guest has run here. */
-  void failToArrive() {
+  /** A migration to this host begins. */
+  void beginToArrive() {
     begin();
     send(LifecycleEvent.ARRIVING);
+  }
+
+  /** The migration to this host fails, perhaps because QEMU has crashed in its last phase. */
+  void failToArrive() {
     end(DomainState.START_FAILED, LifecycleEvent.STOPPED_BY_FAILURE);
   }
 
@@ -91,8 +103,10 @@ final class ModelLibvirt implements Libvirt {
     hasProcess = true;
     hasStatusFile = true;
     state = DomainState.RUNNING;
+    write(GuestLog.SILENT);
   }
 
+  /** The guest powers off, and QEMU exits without a line for libvirt's signal. */
   void powerOff() {
     isPoweredOff = isUnavailable();
     if (!isPoweredOff) {
@@ -104,14 +118,20 @@ final class ModelLibvirt implements Libvirt {
   }
 
   void destroy() {
+    logSignal(Sender.LIBVIRT);
     end(
         DomainState.ENDED_BY_COMMAND,
         LifecycleEvent.SHUTDOWN_BY_HOST,
         LifecycleEvent.STOPPED_BY_COMMAND);
   }
 
-  /** The process ends after this event, but libvirt hangs before it has cleaned up. */
+  void migrateAway() {
+    end(DomainState.MIGRATED, LifecycleEvent.SHUTDOWN_BY_HOST, LifecycleEvent.STOPPED_BY_MIGRATION);
+  }
+
+  /** libvirt signals the process after this event, but hangs before it has cleaned up. */
   void endWithoutCleanup(LifecycleEvent event) {
+    logSignal(Sender.LIBVIRT);
     hasProcess = false;
     send(event);
   }
@@ -122,6 +142,12 @@ final class ModelLibvirt implements Libvirt {
   }
 
   void sigterm() {
+    logSignal(Sender.STRANGER);
+    quit();
+  }
+
+  /** QEMU exits as on a signal, but logs none. */
+  void quit() {
     end(
         DomainState.SHUT_DOWN,
         LifecycleEvent.SHUTDOWN_BY_HOST,
@@ -135,10 +161,29 @@ final class ModelLibvirt implements Libvirt {
   private void end(DomainState reason, LifecycleEvent... sent) {
     hasProcess = false;
     if (!isUnavailable()) {
+      logReason(reason);
       hasStatusFile = false;
       state = isPersistent ? reason : DomainState.UNKNOWN;
       send(sent);
     }
+  }
+
+  private void logSignal(Sender sender) {
+    write(new GuestLog(Optional.empty(), Optional.of(sender)));
+  }
+
+  private void logReason(DomainState reason) {
+    write(new GuestLog(Optional.of(reason), log.signal()));
+  }
+
+  /** Changes what the end of the log says. A hostile QEMU can make it say anything. */
+  void write(GuestLog next) {
+    log = isLogFull ? log : next;
+  }
+
+  /** From now on the log takes no line, so that it keeps the end of an earlier process. */
+  void fillLog() {
+    isLogFull = true;
   }
 
   /** QEMU's user has given another guest a name that contains this event. */
@@ -196,6 +241,7 @@ final class ModelLibvirt implements Libvirt {
   void restart() {
     if (hasStatusFile && (isPoweredOff || !hasProcess)) {
       state = isPoweredOff ? DomainState.SHUT_DOWN : DomainState.CRASHED;
+      logReason(state);
       state = isPersistent ? state : DomainState.UNKNOWN;
       hasProcess = false;
       hasStatusFile = false;
@@ -211,10 +257,18 @@ final class ModelLibvirt implements Libvirt {
     become(Availability.CONNECTING);
   }
 
-  /** A destroy overtakes libvirt's reconnect to the guest. */
-  void destroyDuringReconnect() {
-    hasProcess = false;
-    restart();
+  /** The daemon gets its connection to a libvirt that has been started. */
+  void connect() {
+    become(Availability.CONNECTED);
+  }
+
+  /** A destroy overtakes libvirt's reconnect to the guest. A QEMU that hangs logs no signal. */
+  void destroyDuringReconnect(boolean hangs) {
+    if (!hangs) {
+      logSignal(Sender.LIBVIRT);
+    }
+    end(DomainState.UNKNOWN);
+    connect();
   }
 
   private void become(Availability now) {

@@ -56,7 +56,7 @@ final class WatchedHost implements GuestWatch.WatchPort {
       libvirt.deliver();
     }
     if (!libvirt.hasProcess() && ending.isEmpty()) {
-      ending = watch.endingOf(libvirt.guest(), !libvirt.hasStatusFile());
+      ending = watch.endingOf(libvirt.guest(), !libvirt.hasStatusFile(), libvirt.log());
     }
     if (hasWork) {
       hasWork = false;
