@@ -9,6 +9,7 @@ import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.Comparator;
 import java.util.Optional;
+import java.util.Set;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -35,8 +36,8 @@ public record GuestLog(Optional<DomainState> reason, Optional<Sender> signal) {
       Pattern.compile(
           "(?m)^(\\S+) \\S+: terminating on signal \\d+(?: from pid (\\d{1,9}) \\((.*)\\))?$");
 
-  /** QEMU logs this name if the sender has exited, or if SELinux hides it. */
-  private static final String NO_NAME = "<unknown process>";
+  /** QEMU logs one of these names if it cannot read the sender's, as when that has exited. */
+  private static final Set<String> NO_NAMES = Set.of("<unknown process>", "");
 
   /** The sender of a signal. */
   public enum Sender {
@@ -112,7 +113,7 @@ public record GuestLog(Optional<DomainState> reason, Optional<Sender> signal) {
     try {
       Instant at = Instant.parse(signal.group(1));
       boolean wasDaemonThen = daemon.filter(it -> it.written().isBefore(at)).isPresent();
-      return wasDaemonThen || !name.equals(NO_NAME) ? Sender.STRANGER : Sender.UNKNOWN;
+      return wasDaemonThen || !NO_NAMES.contains(name) ? Sender.STRANGER : Sender.UNKNOWN;
     } catch (DateTimeParseException e) {
       return Sender.UNKNOWN;
     }

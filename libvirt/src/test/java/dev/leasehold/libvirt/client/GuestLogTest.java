@@ -70,6 +70,7 @@ class GuestLogTest {
     assertThat(endingOf(other)).contains(Ending.CRASHED);
     daemon = daemonSince("04:01:00");
     assertThat(endingOf(other)).contains(Ending.UNKNOWN);
+    assertThat(endingOf(other.replace("<unknown process>", ""))).contains(Ending.UNKNOWN);
     daemon = Optional.empty();
     assertThat(endingOf(other)).contains(Ending.UNKNOWN);
   }

@@ -73,33 +73,29 @@ class LibvirtFaultsTest {
   @Test
   @Order(2)
   void endsWithoutEventsAreKnownFromTheLog() {
-    cluster.startOnA("unseen-destroyed", "unseen-off", "unseen-terminated", "survivor");
-    cluster.awaitState("survivor", "running");
-    lab.run("stop-svc", "a", "virtlockd").succeeded();
-    try {
-      cluster.kill("TERM", "unseen-terminated");
-      lab.virsh("a", "shutdown unseen-off; undefine unseen-destroyed; destroy unseen-destroyed")
-          .succeeded();
-      cluster.await(
-          "a",
-          "the end of three guests",
-          () -> lab.sh("a", "virsh list --name").strip().equals("survivor"));
-    } finally {
-      lab.run("start-svc", "a", "virtlockd").succeeded();
-    }
-    awaitRestartOnSameHost("unseen-terminated");
-    cluster.awaitState("unseen-off", "stopped");
-
+    cluster.startOnA("unseen-destroyed", "unseen-off", "unseen-terminated", "unseen-killed");
+    cluster.awaitState("unseen-killed", "running");
     List<String> oldListener = eventListenersOfA();
     lab.run("stop-svc", "a", "libvirtd", "KILL").succeeded();
     lab.run("start-svc", "a", "libvirtd").succeeded();
     cluster.await("a", "a new listener", () -> !oldListener.containsAll(eventListenersOfA()));
-    // A frozen listener misses the crash, as does one that has yet to connect.
+    // A frozen listener misses events, as does a daemon that restarts or has yet to reconnect.
     String listener = eventListenersOfA().getFirst();
     lab.sh("a", "kill -STOP " + listener);
     try {
-      cluster.kill("KILL", "survivor");
-      cluster.await("a", "a restart", () -> !hostsThatRestarted("survivor").isEmpty());
+      cluster.kill("KILL", "unseen-killed");
+      cluster.kill("TERM", "unseen-terminated");
+      lab.virsh("a", "shutdown unseen-off; undefine unseen-destroyed; destroy unseen-destroyed")
+          .succeeded();
+
+      for (String guest : List.of("unseen-killed", "unseen-terminated")) {
+        cluster.await("a", "the restart of " + guest, () -> !hostsThatRestarted(guest).isEmpty());
+      }
+      cluster.awaitState("unseen-off", "stopped");
+      cluster.await(
+          "a",
+          "the recorded end of guest unseen-destroyed",
+          () -> lab.log("a").matches("(?s).*guest unseen-destroyed: \\w+ -> (deleted|stopped).*"));
     } finally {
       lab.on("a", "kill", "-CONT", listener);
     }
