@@ -55,13 +55,17 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
       starter.start(() -> new RecordWithdrawal(context, config, cluster));
     }
     starter.start(
-        () ->
-            new LibvirtService(
-                context,
-                config,
-                cluster,
-                failover.startListener(),
-                failover.guestWatch().libvirt()));
+        () -> {
+          LibvirtService libvirt =
+              new LibvirtService(
+                  context,
+                  config,
+                  cluster,
+                  failover.startListener(),
+                  failover.guestWatch().libvirt());
+          failover.leftPausedBy(libvirt::leftPaused);
+          return libvirt;
+        });
     starter.start(cluster::unprotected);
     startFencing(config).ifPresent(fencing -> failover.fenceBy(fencing::wanted));
     starter.start(() -> new HistoryPublisher(context, cluster.cluster()));

@@ -120,6 +120,14 @@ public final class GuestsCommand extends Subcommand {
               + " nowhere.")
   Optional<FirmwareChoice> firmware = Optional.empty();
 
+  @Option(
+      names = "--force-resume",
+      description =
+          "Resume GUEST, which is paused on this host, although a failed migration may have left"
+              + " its memory stale. If it has run on another host since, this destroys data on its"
+              + " disks. It is refused if the leases prove that.")
+  boolean forceResume;
+
   @Option(names = "--xml", description = "Print the newest definition of GUEST, for virsh define.")
   boolean xml;
 
@@ -132,14 +140,20 @@ public final class GuestsCommand extends Subcommand {
   @Override
   public int run(Terminal terminal) throws Failure {
     long asked =
-        Stream.of(pause.isPresent(), forget, firmware.isPresent(), xml, json)
+        Stream.of(pause.isPresent(), forget, firmware.isPresent(), forceResume, xml, json)
             .filter(it -> it)
             .count();
     if (asked > 1) {
-      throw new UsageException("give only one of --pause, --forget, --firmware, --xml and --json");
+      throw new UsageException(
+          "give only one of --pause, --forget, --firmware, --force-resume, --xml and --json");
     }
     Bounds.check("--pause", pause, 0, MAX_PAUSE);
     LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    if (forceResume) {
+      String guest = guestName.orElseThrow(() -> new UsageException(MISSING));
+      terminal.print(ForcedResume.resume(guest, config));
+      return ExitCode.OK.number();
+    }
     if (firmware.isPresent()) {
       terminal.print(chooseFirmware(config, terminal));
       return ExitCode.OK.number();

@@ -44,6 +44,7 @@ import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.check.LockSocket;
 import dev.leasehold.libvirt.leases.DiskLeases;
+import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.ProblemText;
@@ -68,6 +69,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
@@ -112,6 +114,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   private volatile Optional<Controllers> controllers = Optional.empty();
   private volatile Optional<ClusterOverview> overview = Optional.empty();
   private volatile Optional<UUID> clusterId = Optional.empty();
+  private volatile Supplier<Set<Guest>> leftPaused = Set::of;
   private volatile boolean retired;
   private volatile boolean closed;
 
@@ -196,6 +199,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
             context.ports().processes(),
             context.clock(),
             libvirt.watch(),
+            () -> leftPaused.get(),
             context.log()::info);
     Ports ports =
         new Ports(
@@ -418,6 +422,11 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
     return controllers
         .<DiskLeases.StartListener>map(it -> new ControlledStarts(it.scheduler(), it.guests()))
         .orElse(DiskLeases.StartListener.NONE);
+  }
+
+  /** Sets who knows the guests that libvirt has left paused, so that their records say so. */
+  public void leftPausedBy(Supplier<Set<Guest>> guests) {
+    leftPaused = guests;
   }
 
   /** Whether failover takes care of a guest of this host. Does not touch the storage. */

@@ -27,11 +27,13 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.check.LockSocket;
 import dev.leasehold.libvirt.check.ReplicationCheck;
+import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.libvirt.leases.Log;
+import dev.leasehold.libvirt.leases.ResumeOverride;
 import dev.leasehold.libvirt.virtlockd.server.VirtlockdServer;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.HostName;
@@ -193,6 +195,8 @@ public final class LibvirtService implements Service {
     socket = Optional.of(listener);
     clusterService.join();
     leases.resumeBy(this::resume);
+    leases.overrideBy(
+        new ResumeOverride(context.environment().stateDirectory(), context.ports().processes()));
     leases.start();
     VirtlockdServer started =
         new VirtlockdServer(listener, leases, uid, MAX_CONNECTIONS, context.log()::log);
@@ -220,6 +224,11 @@ public final class LibvirtService implements Service {
       leases.secondWriters().forEach(this::pause);
       context.tasks().sleep(UNKNOWN_GUESTS);
     }
+  }
+
+  /** Returns the guests that libvirt has left paused, although no person has paused them. */
+  public Set<Guest> leftPaused() {
+    return leases.leftPaused();
   }
 
   private void resume(Guest guest) throws LeaseFailure {
@@ -445,7 +454,8 @@ public final class LibvirtService implements Service {
           case SPLIT_BRAIN ->
               ProblemKind.SPLIT_BRAIN.problem().with(Field.PID, leaseProblem.guest().pid());
           case LACKS_LEASE -> ProblemKind.GUEST_LACKS_LEASE.problem();
-          case NOT_RESUMED -> ProblemKind.GUEST_HALTED.problem().with(Field.HALT, "not_resumed");
+          case NOT_RESUMED ->
+              ProblemKind.GUEST_HALTED.problem().with(Field.HALT, Halt.NOT_RESUMED.text());
           case LIMITED -> ProblemKind.GUEST_LEASES_LIMITED.problem();
         };
     return problem

@@ -28,6 +28,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
 
@@ -43,6 +44,7 @@ public final class LocalGuests implements LocalProcesses {
   private final Processes processes;
   private final Clock clock;
   private final GuestWatch watch;
+  private final Supplier<Set<Guest>> leftPaused;
   private final Consumer<String> log;
   private final SystemShutdown shutdown;
   private final Map<String, Seen> guests = new HashMap<>();
@@ -79,6 +81,7 @@ public final class LocalGuests implements LocalProcesses {
   /**
    * Reads nothing yet.
    *
+   * @param leftPaused gives the guests that libvirt has not resumed after a job
    * @param log is told of each file of a guest's firmware state that is replaced
    */
   public LocalGuests(
@@ -86,11 +89,13 @@ public final class LocalGuests implements LocalProcesses {
       Processes processes,
       Clock clock,
       GuestWatch watch,
+      Supplier<Set<Guest>> leftPaused,
       Consumer<String> log) {
     this.config = config;
     this.processes = processes;
     this.clock = clock;
     this.watch = watch;
+    this.leftPaused = leftPaused;
     this.log = log;
     this.shutdown = new SystemShutdown(SystemProgram.within(5), clock::bootNanos);
   }
@@ -247,11 +252,17 @@ public final class LocalGuests implements LocalProcesses {
 
   @Override
   public Map<Guest, Halt> halts() {
-    return watch.halts();
+    Map<Guest, Halt> halts = new HashMap<>(watch.halts());
+    leftPaused.get().forEach(guest -> halts.put(guest, Halt.NOT_RESUMED));
+    return halts;
   }
 
   @Override
   public boolean isSuspendedByUser(GuestProcess process) {
+    // The status file of a failed migration's source looks like that of a guest restored paused.
+    if (process.isSuspended() && leftPaused.get().contains(process.guest())) {
+      return false;
+    }
     int pid = process.guest().pid();
     if (process.isSuspended() && !isSuspendedByUser.containsKey(pid)) {
       isSuspendedByUser.putIfAbsent(pid, !isHostShuttingDown());

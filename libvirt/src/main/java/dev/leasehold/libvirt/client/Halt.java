@@ -15,7 +15,9 @@ public enum Halt {
   /** The guest's own watchdog has fired, and its action is {@code pause}. */
   WATCHDOG,
   /** The guest's kernel has panicked, and libvirt preserves the guest or dumps its memory. */
-  PANIC;
+  PANIC,
+  /** libvirt has paused the guest for a job such as a migration, and has not resumed it. */
+  NOT_RESUMED;
 
   /** Returns the name as events and records have it, such as {@code no_space}. */
   public String text() {
@@ -49,6 +51,9 @@ public enum Halt {
               .formatted(run, name);
       case PANIC ->
           "its kernel has panicked, and its on_crash may restart it; otherwise, to boot it anew, which discards its memory, %1$svirsh destroy %2$s; virsh start %2$s"
+              .formatted(run, name);
+      case NOT_RESUMED ->
+          "libvirt has not resumed it after a migration, snapshot, save or dump; to learn whether its memory is stale, and what to do, %sleasehold why %s"
               .formatted(run, name);
     };
   }

@@ -7,16 +7,12 @@ import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.port.Processes.ProcessId;
-import dev.leasehold.engine.resource.GrantedLease;
-import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.ShellWord;
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
@@ -28,23 +24,18 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 
 /**
  * What has happened to the disks of one guest, by the {@link LastWriter} records in their leases. A
  * lease keeps two guests from using a disk at the same time. This class keeps a guest from using a
- * disk that another process has changed: with stale memory state, or by a definition from before a
- * snapshot (docs/guide/libvirt.md).
+ * disk that another process has changed: with saved memory that is stale, or by a definition from
+ * before a snapshot (docs/guide/libvirt.md).
  *
  * <p>All methods block on storage. Only one call may run at a time.
  */
 final class DiskHistory {
   private static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
-
-  /** A line of {@link #memo}. */
-  private static final Pattern ARRIVAL = Pattern.compile("(?m)^arrival (\\S+) (\\d{1,18})$");
 
   private final GuestServices services;
   private final LeaseManager manager;
@@ -61,37 +52,12 @@ final class DiskHistory {
   /** The images whose records have named this very process. */
   private final Set<String> written = ConcurrentHashMap.newKeySet();
 
-  /**
-   * The last writer of each lease at the moment when this process offered its leases to the
-   * destination of a migration. Filled only if the guest has never run in this process.
-   */
-  private final Map<ResourceId, LastWriter> beforeOffer = new ConcurrentHashMap<>();
-
-  /** The version of each lease that the source had when the migration to this process began. */
-  private final Map<String, Long> atArrival = new ConcurrentHashMap<>();
-
-  DiskHistory(
-      GuestServices services, Guest guest, HolderId holder, ProcessId process, String memo) {
+  DiskHistory(GuestServices services, Guest guest, HolderId holder, ProcessId process) {
     this.services = services;
     this.manager = services.manager();
     this.guest = guest;
     this.holder = holder;
     this.process = process;
-    ARRIVAL
-        .matcher(memo)
-        .results()
-        .forEach(it -> atArrival.put(it.group(1), Long.valueOf(it.group(2))));
-  }
-
-  /** Returns the lines that the next daemon must find in the guest's memo. */
-  String memo() {
-    return atArrival.entrySet().stream()
-        .map(it -> "arrival " + it.getKey() + " " + it.getValue() + "\n")
-        .collect(Collectors.joining());
-  }
-
-  private static String keyOf(ResourceId lease) {
-    return URLEncoder.encode(lease.toString(), StandardCharsets.UTF_8);
   }
 
   /**
@@ -225,75 +191,18 @@ final class DiskHistory {
     }
   }
 
-  /**
-   * Refuses a paused process that has been without a disk's lease, if another process has run on
-   * the disk meanwhile. The paused process can be the source of a migration, or a guest from before
-   * the setup.
-   */
-  void requireNoLaterWriter(Need lease) throws LeaseFailure {
-    Optional<LastWriter> last = read(lease);
-    Instant started =
-        ProcessHandle.of(process.pid()).flatMap(it -> it.info().startInstant()).orElse(Instant.MAX);
-    boolean wasOwn = lease.disk().filter(written::contains).isPresent();
-    boolean hasChanged =
-        Optional.ofNullable(beforeOffer.get(lease.id()))
-            .filter(before -> !last.map(it -> it.withOverlay("")).equals(Optional.of(before)))
-            .isPresent();
-    if (last.isPresent()
-        && !isOwn(last.get())
-        && (wasOwn || hasChanged || last.get().since().isAfter(started))) {
-      throw new LeaseFailure(
-          LeaseFailure.Kind.BUSY,
-          ("%s was in use by %s, while guest %s was paused here without its lease: the memory state"
-                  + " of this copy is stale, and would damage the disk. End it with kill -9 %s, and"
-                  + " not with virsh destroy, which lets QEMU write to the disk")
-              .formatted(lease.described(), describe(last.get()), guest.name(), guest.pid()));
-    }
+  /** Whether the record of a lease's disk has named this very process. Does not block. */
+  boolean hasRecordedItself(Need lease) {
+    return lease.disk().filter(written::contains).isPresent();
   }
 
-  /**
-   * Prepares {@link #requireNoOwnerSinceArrival} for leases that the source of a migration holds.
-   */
-  void noteArrival(List<Need> leases) throws LeaseFailure {
-    for (Need lease : leases) {
-      try {
-        atArrival.put(keyOf(lease.id()), manager.leases().readResource(lease.where()).lver());
-      } catch (LeaseException e) {
-        Refusals.requireAnswer(lease.described(), e);
-      }
-    }
-  }
-
-  /**
-   * Refuses the destination of a migration if a lease was granted exclusively between the beginning
-   * of the migration and this process's share, as to a source that has resumed and ended since. In
-   * an ordinary migration no version lies between the two, and nothing is read.
-   */
-  void requireNoOwnerSinceArrival(List<GrantedLease> granted) throws LeaseFailure {
-    for (GrantedLease lease : granted) {
-      long before = atArrival.getOrDefault(keyOf(lease.where().id()), lease.lver());
-      try {
-        if (lease.lver() > before + 1
-            && manager.leases().notes(lease.where()).stream()
-                .anyMatch(it -> !it.shared() && it.lver() > before && it.lver() < lease.lver())) {
-          throw LeaseFailure.unavailable(
-              ("a disk of guest %s was taken back during its migration, so the migrated memory"
-                      + " state may be stale; see \"leasehold why %s\"")
-                  .formatted(guest.name(), ShellWord.of(guest.name())));
-        }
-      } catch (LeaseException e) {
-        throw Refusals.of("lease " + lease.where().id(), e);
-      }
-    }
-  }
-
-  private boolean isOwn(LastWriter writer) {
+  boolean isOwn(LastWriter writer) {
     return writer.guest().equals(guest.uuid())
         && writer.pid() == process.pid()
         && writer.pidStart() == process.startTicks();
   }
 
-  private static String describe(LastWriter writer) {
+  static String describe(LastWriter writer) {
     return "guest %s (pid %s) on host %s since %s"
         .formatted(
             writer.guestName(),
@@ -331,27 +240,6 @@ final class DiskHistory {
     }
     services.world().tasks().runAll("records of " + guest, jobs);
     return isDone.get();
-  }
-
-  /**
-   * Prepares {@link #requireNoLaterWriter} before the process offers its leases to the destination
-   * of a migration. If a record changes after this, the guest has run in another process.
-   *
-   * @param hasRun false for a process that has arrived paused and leaves paused. It must not become
-   *     the last writer, because its host's file does not have the guest's UEFI variables
-   */
-  void beforeOffer(GuestNeeds needs, GuestLeases leases, boolean hasRun) throws LeaseFailure {
-    if (hasRun) {
-      boolean _ = update(needs, leases, true);
-      return;
-    }
-    for (Wanted wanted : needs.exclusive()) {
-      for (Need lease : leases.heldFor(wanted)) {
-        if (!beforeOffer.containsKey(lease.id())) {
-          read(lease).ifPresent(last -> beforeOffer.put(lease.id(), last.withOverlay("")));
-        }
-      }
-    }
   }
 
   /**

@@ -55,6 +55,7 @@ public final class DiskLeases implements AutoCloseable {
   private final StartListener startListener;
   private final Log log;
   private final Tasks.Signal closed;
+  private volatile Optional<ResumeOverride> override = Optional.empty();
 
   /**
    * What the leases of guests need from the host.
@@ -150,6 +151,7 @@ public final class DiskLeases implements AutoCloseable {
             new LocalLocks(config.localDisks(), planner, manager, world.guests()),
             cluster,
             startListener,
+            guest -> override.filter(it -> it.isGranted(guest)).isPresent(),
             files,
             log);
     this.holders = new GuestHolders(services, new LossProgram(config), follower::follow);
@@ -169,6 +171,16 @@ public final class DiskLeases implements AutoCloseable {
   /** Sets how to resume a guest whose resume was refused, once that is provably safe. */
   public void resumeBy(Resumer libvirt) {
     follower.resumeBy(libvirt);
+  }
+
+  /** Sets where an administrator permits the resume of a guest whose memory may be stale. */
+  public void overrideBy(ResumeOverride permissions) {
+    override = Optional.of(permissions);
+  }
+
+  /** Returns the guests that libvirt has left paused, although no person has paused them. */
+  public Set<Guest> leftPaused() {
+    return follower.leftPaused();
   }
 
   /** Takes over the guests of the previous daemon, and returns at once. */

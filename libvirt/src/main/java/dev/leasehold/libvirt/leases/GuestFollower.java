@@ -17,6 +17,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -125,6 +126,14 @@ final class GuestFollower implements AutoCloseable {
     return followed.values().stream()
         .flatMap(follow -> follow.problems().filter(_ -> follow.holder.alive()))
         .toList();
+  }
+
+  /** The live guests that are in an {@link UnwantedPause}. */
+  Set<Guest> leftPaused() {
+    return followed.values().stream()
+        .filter(follow -> follow.whyPaused.isPresent() && follow.holder.alive())
+        .map(follow -> follow.holder.guest())
+        .collect(Collectors.toSet());
   }
 
   @Override

@@ -83,6 +83,7 @@ final class GuestHolder {
   private final MigrationLease migration;
   private final Handover handover;
   private final DiskHistory history;
+  private final StaleMemory memory;
   private final UnwantedPause pause;
   private final Announcements announcements = new Announcements();
   private final ReentrantLock turn = new ReentrantLock(true);
@@ -117,13 +118,6 @@ final class GuestHolder {
    */
   private volatile Set<Wanted.Key> offered = Set.of();
 
-  /**
-   * Whether the last role was {@link Role#OFFERING}. A destination can take its share before the
-   * conversion here has ended, so a lease may then be shared although the engine calls it
-   * exclusive.
-   */
-  private volatile boolean isOffering;
-
   private volatile long offeredAt;
   private volatile Optional<DomainStatus.Job> startedBy = Optional.empty();
   private volatile Optional<String> limitation = Optional.empty();
@@ -141,9 +135,10 @@ final class GuestHolder {
     this.local = new LocalImages(services, held, process::alive);
     this.leases = new GuestLeases(services, held, local);
     this.migration = new MigrationLease(services, guest, held);
-    this.handover = new Handover(migration::hasDestination);
-    this.history = new DiskHistory(services, guest, id, process.id(), memo);
-    this.pause = new UnwantedPause(services, held, leases, memo);
+    this.history = new DiskHistory(services, guest, id, process.id());
+    this.memory = new StaleMemory(services, held, history, process.id(), memo);
+    this.handover = new Handover(() -> migration.hasDestination(memory::noteDestination));
+    this.pause = new UnwantedPause(services, held, memory, memo);
     this.memo = memo;
     GuestMemo.decode(memo).forEach(announcements::put);
   }
@@ -244,20 +239,24 @@ final class GuestHolder {
    * @throws LeaseFailure if its leases are not known yet, because the daemon was restarted
    */
   private GuestNeeds needs(Optional<DomainStatus> status) throws LeaseFailure {
-    List<GrantedLease> granted = held.all();
+    List<GrantedLease> _ = held.all();
     Map<Wanted.Key, Wanted> listed = status.map(services.planner()::wanted).orElse(Map.of());
     announcements.expire(status, listed);
     Map<Wanted.Key, Wanted> wanted = new LinkedHashMap<>(listed);
     announcements.all().forEach(announced -> Planner.add(wanted, announced));
     GuestNeeds needs = new GuestNeeds(status, listed, wanted);
-    pause.observe(needs, granted);
+    pause.observe(needs);
+    if (!needs.is(Operation.MIGRATION_IN)
+        && status.filter(it -> it.reason().startsWith("post-copy")).isPresent()) {
+      memory.destinationMayRun(); // It leaves no trace in the leases if it has copies of the disks.
+    }
     saveMemo();
     leases.planAgain(local.examine(needs));
     return needs;
   }
 
   private String currentMemo() {
-    return GuestMemo.encode(announcements.persistent()) + pause.memo() + history.memo();
+    return GuestMemo.encode(announcements.persistent()) + pause.memo() + memory.memo();
   }
 
   private void saveMemo() {
@@ -266,6 +265,22 @@ final class GuestHolder {
       services.manager().leases().remember(held.id(), now);
       memo = now;
     }
+  }
+
+  /** Like {@link #saveMemo}, for a memo without which the next daemon would decide wrongly. */
+  private void saveMemoOrFail() throws LeaseFailure {
+    try {
+      String now = currentMemo();
+      services.manager().leases().rememberOrFail(held.id(), now);
+      memo = now;
+    } catch (LeaseException e) {
+      throw Refusals.of("the leases of " + guest, e);
+    }
+  }
+
+  /** The leases that the process holds for what the guest needs exclusively. */
+  private List<Need> ownLeases(GuestNeeds needs) {
+    return needs.exclusive().stream().flatMap(wanted -> leases.heldFor(wanted).stream()).toList();
   }
 
   // ---- before QEMU is executed ----
@@ -348,11 +363,11 @@ final class GuestHolder {
     for (Map.Entry<Wanted, List<Need>> plan : own.entrySet()) {
       Optional<Refusal> atSource = takeUnlessAtSource(plan.getValue());
       if (atSource.isPresent()) {
-        history.noteArrival(plan.getValue());
+        memory.beforeArrival(plan.getValue());
       }
       atSource.filter(_ -> Planner.isImage(plan.getKey())).ifPresent(imagesAtSource::add);
     }
-    saveMemo();
+    saveMemoOrFail();
     // libvirt does not say which disks it copies. If the source holds the leases of all images, the
     // migration would copy a disk onto itself.
     long images = own.keySet().stream().filter(Planner::isImage).count();
@@ -394,7 +409,7 @@ final class GuestHolder {
    * for. It also opens one when it has stopped them, and when it plugs a device in or out, and the
    * call does not say why (docs/spec/libvirt-lockd.md 8.1). So a connection counts as a start of
    * the CPUs, unless they run, or the guest is being sent to another host, or it is paused and has
-   * the lease anyway. Does not block on storage.
+   * the lease anyway and has not handed it over. Does not block on storage.
    */
   List<Wanted> unannouncedDisks() throws LeaseFailure {
     Optional<DomainStatus> status = status();
@@ -407,7 +422,7 @@ final class GuestHolder {
     }
     return services.planner().wanted(status.get()).values().stream()
         .filter(disk -> !disk.shared() && Planner.isUnannounced(disk))
-        .filter(disk -> !status.get().isPaused() || isOffering || !holdsExclusively(disk))
+        .filter(disk -> !status.get().isPaused() || memory.hasGaps() || !holdsExclusively(disk))
         .toList();
   }
 
@@ -556,8 +571,13 @@ final class GuestHolder {
     } else {
       take.make(false);
     }
-    if (status.is(Operation.MIGRATION_IN) && !wasAllowedToRun) {
-      history.requireNoOwnerSinceArrival(held.all());
+    // A running guest writes even if it is refused. At a switch-over, "running" may be outdated.
+    if (memory.hasGaps() && (!needs.runs() || status.is(Operation.MIGRATION_OUT))) {
+      // The file of the override is not read during the downtime of a migration.
+      memory.requireCurrent(
+          ownLeases(needs), !status.migrates() && services.isResumeForced().test(guest));
+      memory.cpusRun();
+      saveMemo();
     }
     handover.cpusStart(status);
     wasAllowedToRun = true;
@@ -592,7 +612,7 @@ final class GuestHolder {
     }
     return (wanted, lease) -> {
       if (!wanted.shared() && needs.isDevice(wanted)) {
-        history.requireNoLaterWriter(lease);
+        memory.requireNotProvenStale(lease);
       }
     };
   }
@@ -792,7 +812,14 @@ final class GuestHolder {
         failures.add(wanted instanceof Wanted.Backing image ? Refusals.ofBacking(image, e) : e);
       }
     }
-    boolean isRecorded = history.update(needs, leases, hasWritten);
+    if (role == Role.OWNER && memory.hasGaps()) {
+      if (needs.runs() && failures.isEmpty() && !sharesOwnDisk(needs)) {
+        memory.cpusRun(); // QEMU resumes by itself if it could not send its whole state.
+      }
+      memory.closeGaps(ownLeases(needs));
+      saveMemo();
+    }
+    boolean isRecorded = recordWriter(needs);
     if (role == Role.OFFERING) {
       releaseWhatIsTaken(needs);
     } else if (role == Role.OWNER && migration.isHeld()) {
@@ -808,6 +835,15 @@ final class GuestHolder {
   }
 
   /**
+   * Updates the records of the last writer, and returns whether that has succeeded. A process whose
+   * memory may be stale does not record itself, because that could erase the proof. Nor does a
+   * process that has only arrived paused, because its host's file lacks the guest's UEFI variables.
+   */
+  private boolean recordWriter(GuestNeeds needs) {
+    return history.update(needs, leases, hasWritten && (needs.runs() || !memory.hasGaps()));
+  }
+
+  /**
    * Acquires the missing leases of one image or lease element. Returns whether the guest was
    * without the lease of one of its disks, and has it now.
    */
@@ -819,6 +855,9 @@ final class GuestHolder {
     }
     if (!migration.isHeld()) {
       boolean lacked = leases.heldFor(wanted).isEmpty();
+      if (lacked && !wanted.shared() && !memory.hasGaps()) {
+        pause.lacksLease();
+      }
       leases.take(List.of(wanted), terms);
       // A network disk that is plugged in always gets its lease this way, so that is no news.
       return lacked && needs.isDevice(wanted) && !Planner.isUnannounced(wanted);
@@ -834,8 +873,7 @@ final class GuestHolder {
   private Optional<LeaseFailure> takeOverWhatIsLeft(GuestNeeds needs) {
     try {
       held.strengthen(
-          needs.exclusive().stream()
-              .flatMap(wanted -> leases.heldFor(wanted).stream())
+          ownLeases(needs).stream()
               .filter(need -> !held.meets(need))
               .filter(need -> isKnownOf(need, all -> all.stream().allMatch(LeaseHolder::local)))
               .toList(),
@@ -847,17 +885,12 @@ final class GuestHolder {
   }
 
   private Role role(GuestNeeds needs) {
-    Role role =
-        needs.status().map(it -> handover.role(it, sharesOwnDisk(needs))).orElse(Role.OWNER);
-    isOffering = role == Role.OFFERING;
-    return role;
+    return needs.status().map(it -> handover.role(it, sharesOwnDisk(needs))).orElse(Role.OWNER);
   }
 
   /** Whether the process shares a lease that the guest needs for itself, as in a hand-over. */
   private boolean sharesOwnDisk(GuestNeeds needs) {
-    return needs.exclusive().stream()
-        .flatMap(wanted -> leases.heldFor(wanted).stream())
-        .anyMatch(need -> held.holds(need.id(), HoldMode.SHARED));
+    return ownLeases(needs).stream().anyMatch(need -> held.holds(need.id(), HoldMode.SHARED));
   }
 
   /**
@@ -867,7 +900,11 @@ final class GuestHolder {
    */
   private boolean giveUpUnneeded(GuestNeeds needs, Role role) throws LeaseFailure {
     if (role == Role.OFFERING || role == Role.YIELDING) {
-      history.beforeOffer(needs, leases, hasWritten);
+      boolean _ = recordWriter(needs);
+      memory.beforeHandover(
+          role == Role.OFFERING ? StaleMemory.Kind.OFFERED : StaleMemory.Kind.YIELDED,
+          ownLeases(needs));
+      saveMemoOrFail();
     }
     Set<ResourceId> unneeded = formerLeases(needs);
     Map<ResourceId, Need> needed = new HashMap<>();
@@ -922,13 +959,13 @@ final class GuestHolder {
    * destination's holder note proves a share, because its mark may still be retracted.
    */
   private void releaseWhatIsTaken(GuestNeeds needs) {
-    held.release(
-        needs.exclusive().stream()
-            .flatMap(wanted -> leases.heldFor(wanted).stream())
-            .filter(this::isTaken)
-            .map(Need::id)
-            .distinct()
-            .toList());
+    List<ResourceId> taken =
+        ownLeases(needs).stream().filter(this::isTaken).map(Need::id).distinct().toList();
+    if (!taken.isEmpty()) {
+      memory.destinationMayRun();
+      saveMemo();
+      held.release(taken);
+    }
   }
 
   private boolean isTaken(Need need) {

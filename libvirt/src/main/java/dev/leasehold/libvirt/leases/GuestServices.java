@@ -5,10 +5,12 @@ import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.host.TimedCalls;
 import dev.leasehold.engine.LeaseManager;
+import java.util.function.Predicate;
 
 /**
  * The services that all guests of one host share.
  *
+ * @param isResumeForced whether a guest has a {@link ResumeOverride}
  * @param files runs file calls that may hang
  */
 record GuestServices(
@@ -19,5 +21,6 @@ record GuestServices(
     LocalLocks localLocks,
     Cluster cluster,
     DiskLeases.StartListener startListener,
+    Predicate<Guest> isResumeForced,
     TimedCalls files,
     Log log) {}

@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Consumer;
 
 /**
  * The migration lease of a guest, as one of its processes sees it. It is an ordinary lease without
@@ -92,12 +93,15 @@ record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
   /**
    * Whether a process on another host holds the lease, because this guest migrates to it.
    *
+   * @param hostId is told the id of that host, if the store answers
    * @return empty if the store does not answer
    */
-  Optional<Boolean> hasDestination() {
+  Optional<Boolean> hasDestination(Consumer<Optional<Long>> hostId) {
     try {
       boolean needsStore = held.all().stream().anyMatch(it -> isInStore(it.where().id()));
-      return Optional.of(holder(guest.uuid(), needsStore).filter(it -> !it.local()).isPresent());
+      Optional<LeaseHolder> other = holder(guest.uuid(), needsStore).filter(it -> !it.local());
+      hostId.accept(other.map(LeaseHolder::hostId));
+      return Optional.of(other.isPresent());
     } catch (LeaseFailure e) {
       services.log().debug(guest + ": its destination is not known: " + e.message());
       return Optional.empty();

@@ -2,20 +2,11 @@
 package dev.leasehold.libvirt.leases;
 
 import dev.leasehold.cluster.fault.LeaseFailure;
-import dev.leasehold.engine.resource.GrantedLease;
-import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.lease.HoldMode;
-import dev.leasehold.lease.LeaseOwners;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.DomainStatus;
-import dev.leasehold.libvirt.domain.DomainStatus.Operation;
-import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.ShellWord;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -23,11 +14,9 @@ import java.util.Set;
  * may resume that guest. libvirt pauses a guest for a migration, a snapshot, a save or a dump, and
  * tries only once to resume it.
  *
- * <p>The guest may be resumed only if this daemon has refused that one attempt, and nobody else can
- * have written to the guest's disks since it last ran. The versions of the leases prove the latter:
- * every acquisition by another process uses up a version, except that a destination which takes an
- * offered share only leaves a later version in its dblock. A failed ballot may leave the same
- * traces, and a restart of the daemon loses the proof. A person must decide then.
+ * <p>The daemon resumes the guest only if it has itself refused that one attempt, and {@link
+ * StaleMemory} has no doubt. Since no person is asked, it also wants each disk to have had a lease
+ * throughout the pause.
  *
  * <p>Only {@link #isLeftPaused} is thread-safe.
  */
@@ -49,13 +38,10 @@ final class UnwantedPause {
 
   private final GuestServices services;
   private final HeldLeases held;
-  private final GuestLeases leases;
+  private final StaleMemory memory;
 
-  /** For each lease, the version that the process held exclusively when the guest last ran. */
-  private final Map<ResourceId, Long> proven = new HashMap<>();
-
-  /** The leases that the process held exclusively when last observed, with no version missed. */
-  private Set<ResourceId> intact = Set.of();
+  /** Whether the paused process has lacked a lease for another cause than a migration. */
+  private boolean lackedLease;
 
   /**
    * Whether the guest has run or was about to, and no person has paused it since. The status file
@@ -65,10 +51,10 @@ final class UnwantedPause {
 
   private volatile boolean wasRefused;
 
-  UnwantedPause(GuestServices services, HeldLeases held, GuestLeases leases, String memo) {
+  UnwantedPause(GuestServices services, HeldLeases held, StaleMemory memory, String memo) {
     this.services = services;
     this.held = held;
-    this.leases = leases;
+    this.memory = memory;
     this.isMeantToRun = memo.lines().anyMatch(MEMO::equals);
   }
 
@@ -77,44 +63,18 @@ final class UnwantedPause {
     return isMeantToRun ? MEMO + "\n" : "";
   }
 
-  /** Notes the guest's state and its leases. Call this before each command that changes leases. */
-  void observe(GuestNeeds needs, List<GrantedLease> granted) {
+  /** Notes the guest's state. Call this before each command that changes leases. */
+  void observe(GuestNeeds needs) {
     if (needs.runs() || needs.status().filter(UnwantedPause::isPausedByPerson).isPresent()) {
       isMeantToRun = needs.runs();
       wasRefused = false;
-      // At a switch-over the file still says "running" when the leases have been given up.
-      if (!needs.runs() || !needs.is(Operation.MIGRATION_OUT)) {
-        proven.clear();
-      }
     }
-    if (needs.status().filter(it -> it.reason().startsWith("post-copy")).isPresent()) {
-      proven.clear(); // The guest has run on the destination, perhaps on copies of its disks.
-    }
-    // The overlay of a snapshot joins a paused guest, and has no earlier state.
-    List<ResourceId> added =
-        needs.exclusive().stream()
-            .filter(it -> needs.is(Operation.SNAPSHOT) && !needs.listed().containsKey(it.key()))
-            .flatMap(it -> leases.heldFor(it).stream().map(Need::id))
-            .filter(id -> !proven.containsKey(id))
-            .toList();
-    Set<ResourceId> now = new HashSet<>();
-    for (GrantedLease lease : granted) {
-      ResourceId id = lease.where().id();
-      boolean isExclusive = lease.mode() == HoldMode.EXCLUSIVE;
-      if (isExclusive && (needs.runs() || added.contains(id))) {
-        proven.put(id, lease.lver());
-        now.add(id);
-      } else if (isExclusive && followsProven(id, lease.lver())) {
-        now.add(id);
-      }
-    }
-    intact = now;
+    lackedLease &= !needs.runs();
   }
 
-  /** Whether a lease was kept in its proven version, or was acquired again in the very next one. */
-  private boolean followsProven(ResourceId lease, long version) {
-    Long last = proven.get(lease);
-    return last != null && (version == last + 1 || (version == last && intact.contains(lease)));
+  /** Notes that the paused process lacks a lease that it has not handed over in a migration. */
+  void lacksLease() {
+    lackedLease = true;
   }
 
   private static boolean isPausedByPerson(DomainStatus status) {
@@ -170,71 +130,22 @@ final class UnwantedPause {
       }
       held.requireValid(lease);
     }
-    Optional<String> doubt = doubt(needs, status, own);
+    memory.requireCurrent(own, /* isOverridden= */ false);
+    boolean needsNoLease = !wasRefused && LEASES_KEPT.contains(status.reason());
+    if (lackedLease || !hasOnlyLeased(needs, status) || (own.isEmpty() && !needsNoLease)) {
+      throw memory.mayBeStale("one of its disks may have had no lease");
+    }
     if (!wasRefused) {
-      // Only a migration lets another process have the leases while this one lives.
-      boolean isCurrent =
-          doubt.isEmpty()
-              || (LEASES_KEPT.contains(status.reason()) && hasOnlyLeased(needs, status));
-      throw isCurrent
-          ? LeaseFailure.unavailable(
-              "the daemon does not know why. Nobody else has had its disks, so run on its host:"
-                  + " virsh resume "
-                  + ShellWord.of(held.guest().name()))
-          : mayBeStale("the daemon does not know why");
+      throw LeaseFailure.unavailable(
+          "the daemon does not know why. Nobody else has had its disks, so run on its host:"
+              + " virsh resume "
+              + ShellWord.of(held.guest().name()));
     }
-    if (doubt.isPresent()) {
-      throw mayBeStale(doubt.get());
-    }
-  }
-
-  /** Says why another process may have written to the guest's disks since the guest last ran. */
-  private Optional<String> doubt(GuestNeeds needs, DomainStatus status, List<Need> own)
-      throws LeaseFailure {
-    if (!hasOnlyLeased(needs, status) || own.isEmpty()) {
-      return Optional.of("one of its disks may have no lease");
-    }
-    for (Need lease : own) {
-      Long version = proven.get(lease.id());
-      if (version == null || !intact.contains(lease.id()) || hasLaterBallot(lease, version)) {
-        proven.remove(lease.id());
-        return Optional.of("another process may have had " + lease.described() + " meanwhile");
-      }
-    }
-    return Optional.empty();
   }
 
   private boolean hasOnlyLeased(GuestNeeds needs, DomainStatus status) {
     return needs.isComplete()
         && GuestDisks.unprotected(status.domain(), services.config().localDisks()::declares)
             .isEmpty();
-  }
-
-  /** Whether another host has written a dblock for a later version of a lease that we own. */
-  private boolean hasLaterBallot(Need lease, long version) throws LeaseFailure {
-    try {
-      LeaseOwners found = services.manager().leases().readOwners(lease.where());
-      Map<Long, Long> others = new HashMap<>(found.newestBallots());
-      services
-          .manager()
-          .lockspaces()
-          .find(lease.id().lockspace())
-          .ifPresent(joined -> others.keySet().removeIf(id -> id == joined.spec().hostId()));
-      return others.values().stream().anyMatch(it -> Long.compareUnsigned(it, version) > 0);
-    } catch (LeaseException e) {
-      throw LeaseFailure.unavailable(lease.described(), e);
-    }
-  }
-
-  /**
-   * Returns the failure for a paused guest whose memory may be stale. It advises no resume, because
-   * a person cannot know better than the leases whether the guest has run elsewhere.
-   */
-  private LeaseFailure mayBeStale(String cause) {
-    return LeaseFailure.unavailable(
-        ("%s. Do not resume it: its memory state may be stale, and would then damage its disks. To"
-                + " discard that memory, as a power cut would, run on its host: kill -9 %s. Then"
-                + " start the guest again, unless it runs elsewhere")
-            .formatted(cause, held.guest().pid()));
   }
 }

@@ -21,8 +21,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.libvirt.leases.DiskLeases;
+import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.libvirt.leases.ResumeOverride;
+import dev.leasehold.libvirt.leases.Wanted;
 import dev.leasehold.libvirt.virtlockd.rpc.LockCall;
 import dev.leasehold.libvirt.virtlockd.rpc.RpcError;
 import dev.leasehold.ondisk.LeaseException;
@@ -56,11 +61,14 @@ class LeasesOfProcessesTest {
   private static final String EXCLUSIVE = "EXCLUSIVE";
   private static final String SHARED = "SHARED";
   private static final String NONE = "none";
+  private static final String MAY_BE_STALE =
+      "during a migration, so the guest's memory state may be stale";
 
   @TempDir private static Path directory;
   private TestHost one;
   private TestHost two;
   private TestHost three;
+  private ResumeOverride override;
 
   /** The names of the guests that the first host has asked libvirt to resume. */
   private final List<String> resumed = new CopyOnWriteArrayList<>();
@@ -70,6 +78,8 @@ class LeasesOfProcessesTest {
     Path leases = Files.createDirectory(directory.resolve("leases"));
     one = host(1, leases);
     one.leases.resumeBy(guest -> resumed.add(guest.name()));
+    override = new ResumeOverride(directory.resolve("state"), one.world.processes());
+    one.leases.overrideBy(override);
     two = host(2, leases);
     three = host(3, leases);
   }
@@ -104,6 +114,10 @@ class LeasesOfProcessesTest {
     Qemu is(GuestState state, String... disks) throws IOException {
       host.notes(name, state, disks);
       return this;
+    }
+
+    Guest guest() {
+      return new Guest(LibvirtClient.uuid(name), name, (int) process.pid());
     }
 
     Qemu withPidInStatus() throws IOException {
@@ -466,7 +480,7 @@ class LeasesOfProcessesTest {
     eventually(
         "true", () -> String.valueOf(two.manager.leases().whoHolds(lease).getFirst().sinceExact()));
     source.end();
-    assertThat(destination.is(RECEIVED, disk).acquire(disk)).contains("was taken back");
+    assertThat(destination.is(RECEIVED, disk).acquire(disk)).contains(MAY_BE_STALE);
   }
 
   /** The lease itself could be acquired, but its last writer may have made the start unsafe. */
@@ -509,7 +523,7 @@ class LeasesOfProcessesTest {
 
   @Test
   void aSuspendedGuestIsHandedOverWithoutAnyCall() throws Exception {
-    arriveSuspended("asleep", "/srv/asleep");
+    assertThat(arriveSuspended("asleep", "/srv/asleep").acquire("/srv/asleep")).isEqualTo(GRANTED);
   }
 
   /** Boots a guest on the first host, and returns its process after a move to the second one. */
@@ -567,7 +581,9 @@ class LeasesOfProcessesTest {
     assertThat(source.holds(disk)).isEqualTo(NONE);
     destination.end();
     assertThat(source.process().isAlive()).isTrue();
+    override.grant(source.guest(), one.world.processes().self());
     assertThat(source.is(SUSPENDED, disk).acquire(disk))
+        .as("no override helps against a proof")
         .contains("is stale, and would damage the disk", "kill -9 " + source.process().pid());
   }
 
@@ -589,6 +605,101 @@ class LeasesOfProcessesTest {
     Qemu destination = Qemu.on(two, "copied").is(RECEIVING_COPY, "/srv/duplicate");
     assertThat(destination.exec()).isEqualTo(GRANTED);
     assertThat(destination.holds("/srv/duplicate")).isEqualTo(EXCLUSIVE);
+  }
+
+  // ---- stale memory ----
+
+  /** Returns a source whose destination was allowed to run, and has ended without any record. */
+  private Qemu sourceInDoubt(String name, String disk) throws Exception {
+    Qemu source = Qemu.on(one, name).boot(disk);
+    Qemu destination = destination(name, disk);
+    switchOver(source, disk);
+    assertThat(destination.is(RECEIVED, disk).acquire(disk)).isEqualTo(GRANTED);
+    destination.end();
+    assertThat(source.is(SENDING_FAILED, disk).acquire(disk))
+        .as("libvirt's own resume")
+        .contains(MAY_BE_STALE);
+    return source.is(LEFT_PAUSED, disk);
+  }
+
+  @Test
+  void aSourceWhoseDestinationMayHaveRunIsResumedOnlyByALiveOverrideForItsProcess()
+      throws Exception {
+    String disk = "/srv/forced";
+    Qemu source = sourceInDoubt("forced", disk);
+    assertThat(source.acquire(disk))
+        .containsSubsequence(
+            MAY_BE_STALE,
+            "kill -9 " + source.process().pid(),
+            "leasehold guests forced --force-resume");
+    eventually(".*forced.*", () -> one.leases.leftPaused().toString());
+
+    Processes processes = one.world.processes();
+    override.grant(new Guest(source.guest().uuid(), "forced", 1), processes.self());
+    assertThat(source.acquire(disk)).as("for another process").contains(MAY_BE_STALE);
+    Process command = one.guest();
+    try (Processes.Handle handle = processes.find((int) command.pid()).orElseThrow()) {
+      override.grant(source.guest(), handle.id());
+    }
+    command.destroyForcibly().waitFor();
+    assertThat(source.acquire(disk)).as("of a killed command").contains(MAY_BE_STALE);
+
+    override.grant(source.guest(), processes.self());
+    assertThat(source.acquire(disk)).isEqualTo(GRANTED);
+    override.withdraw(source.guest());
+    source.is(RUNNING, disk).release(disk);
+    assertThat(source.is(SUSPENDED, disk).acquire(disk)).as("a later pause").isEqualTo(GRANTED);
+    assertThat(resumed).doesNotContain("forced");
+  }
+
+  @Test
+  void theNextDaemonRefusesMemoryThatMayBeStale() throws Exception {
+    String disk = "/srv/restarted";
+    Path leases = directory.resolve("leases");
+    try (TestHost four = host(4, leases)) {
+      Qemu source = Qemu.on(four, "restarted").boot(disk);
+      Qemu destination = destination("restarted", disk);
+      switchOver(source, disk);
+      four.stopLeases();
+      assertThat(destination.is(RECEIVED, disk).acquire(disk)).isEqualTo(GRANTED);
+      destination.end();
+      source.is(LEFT_PAUSED, disk);
+      try (DiskLeases next =
+          four.leases(
+              four.cluster, TestHost.config(leases, new TestHost.Setting(4, true, false)))) {
+        next.start();
+        source.awaitHolds(disk, EXCLUSIVE);
+        assertThatThrownBy(() -> next.acquire(source.guest(), new Wanted.Disk(disk, false)))
+            .hasMessageContaining(MAY_BE_STALE);
+      }
+    }
+  }
+
+  /** The refused start uses up a version of the lease, but cannot have run. */
+  @Test
+  void libvirtResumesASourceWhoseDestinationHasNotTakenItsShare() throws Exception {
+    String disk = "/srv/cancelled";
+    Qemu source = Qemu.on(one, "cancelled").boot(disk);
+    long version = source.lease(disk).orElseThrow().lver();
+    Qemu destination = destination("cancelled", disk);
+    switchOver(source, disk);
+    destination.end();
+    eventually("resource busy.*shares it.*", () -> start(three, "cancelled", disk));
+    assertThat(source.is(SENDING_FAILED, disk).acquire(disk)).isEqualTo(GRANTED);
+    assertThat(source.lease(disk).orElseThrow().lver()).isGreaterThan(version + 1);
+  }
+
+  /** The destination takes no lease before its status file says that the guest has arrived. */
+  @Test
+  void aSuspendedDestinationIsNotResumedIfItsSourceHasResumedAndEnded() throws Exception {
+    String disk = "/srv/slept";
+    Qemu source = Qemu.on(one, "slept").boot(disk).is(SUSPENDED, disk);
+    Qemu destination = destination("slept", disk);
+    source.is(SENDING_SUSPENDED, disk).awaitHolds(disk, SHARED);
+    assertThat(source.is(SUSPENDED, disk).acquire(disk)).isEqualTo(GRANTED);
+    source.is(RUNNING, disk).end();
+    destination.is(SUSPENDED, disk).awaitHolds(disk, EXCLUSIVE);
+    assertThat(destination.acquire(disk)).contains(MAY_BE_STALE);
   }
 
   // ---- guests that libvirt leaves paused ----
@@ -763,8 +874,11 @@ class LeasesOfProcessesTest {
     assertThat(source.is(SUSPENDED, disk).connect()).startsWith("resource busy");
 
     destination.end();
-    assertThat(source.is(SENDING_FAILED, disk).connect()).isEqualTo(GRANTED);
-    assertThat(source.holds(disk)).isEqualTo(EXCLUSIVE);
+    assertThat(source.is(SENDING_FAILED, disk).connect()).contains(MAY_BE_STALE);
+    source.is(LEFT_PAUSED, disk).awaitHolds(disk, EXCLUSIVE);
+    assertThat(source.connect()).contains(MAY_BE_STALE);
+    override.grant(source.guest(), one.world.processes().self());
+    assertThat(source.connect()).isEqualTo(GRANTED);
   }
 
   @Test
