@@ -50,16 +50,16 @@ final class ForcedResume {
       } finally {
         override.withdraw(guest);
       }
+    } catch (LibvirtException e) {
+      throw new Failure(
+          ExitCode.UNAVAILABLE,
+          "guest %s was not resumed: %s".formatted(shown, Printable.line(e.message())),
+          e);
     } catch (IOException e) {
       throw new Failure(
           ExitCode.CANNOT_CREATE,
           "the override cannot be written in %s: %s\nRun this as root, and see that this file system has room."
               .formatted(StateDirectory.path(), Reason.of(e)),
-          e);
-    } catch (LibvirtException e) {
-      throw new Failure(
-          ExitCode.UNAVAILABLE,
-          "guest %s was not resumed: %s".formatted(shown, Printable.line(e.message())),
           e);
     }
     return ("guest %s is resumed. If it has run on another host during its pause, it now overwrites"
