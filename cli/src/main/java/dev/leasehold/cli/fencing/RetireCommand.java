@@ -277,6 +277,7 @@ public final class RetireCommand extends Subcommand {
     return switch (end) {
       case ON_PURPOSE, HOST_SHUTDOWN, DRAINED -> "is stopped";
       case NONE, STORE_LOST, CRASHED -> "was not shut down, and does not fail over";
+      case MIGRATED, UNKNOWN -> "has ended there, and does not fail over";
     };
   }
 

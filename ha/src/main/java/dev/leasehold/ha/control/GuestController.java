@@ -524,7 +524,7 @@ final class GuestController {
             .map(
                 it ->
                     switch (it) {
-                      case INTENDED, MIGRATED -> GuestNote.Cause.ON_PURPOSE;
+                      case INTENDED -> GuestNote.Cause.ON_PURPOSE;
                       case START_FAILED ->
                           note().isRescue(open.orElseThrow().run())
                               ? GuestNote.Cause.CRASHED

@@ -56,8 +56,6 @@ public final class GuestWatch implements Libvirt.Listener {
   public enum Ending {
     /** The guest has powered off, or a command of libvirt has ended it. */
     INTENDED,
-    /** The process was the source of a migration that libvirt has completed. */
-    MIGRATED,
 
     /** The process was the source of a migration that libvirt has completed. */
     MIGRATED,
