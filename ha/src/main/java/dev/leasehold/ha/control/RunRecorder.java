@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.ha.record.Definition;
@@ -316,7 +317,7 @@ final class RunRecorder {
       boolean mayRunElsewhere =
           !hasAllLeases && (own.isEmpty() || withSameDisks().isPresent() || process.migrates());
       if (mayRunElsewhere || (before.isEmpty() && process.isHelper())) {
-        return stored;
+        return withHalt();
       }
       if (!process.isStarting() && !process.migrates()) {
         ledger.change(it -> it.started(process.id()));
@@ -347,6 +348,22 @@ final class RunRecorder {
           .ifPresentOrElse(why -> fail(guest, "it has " + why), () -> fault = Optional.empty());
       written = Optional.of(recordOf.apply(packed));
       return written;
+    }
+
+    /**
+     * Records that the recorded process is halted, although it lacks its leases, as the source of a
+     * failed migration does. An amendment cannot hide the record of the destination.
+     */
+    private Optional<GuestRecord> withHalt() throws IOException {
+      Optional<Halt> halt = haltOf(guest);
+      if (own.isEmpty() || !own.equals(stored) || own.get().run().halt().equals(halt)) {
+        return stored;
+      }
+      GuestRecord halted = own.get().halted(halt);
+      Optional<GuestStore.RecordWithArchive> kept =
+          ledger.readKept().filter(it -> it.record().equals(own.get()));
+      isOvertaken = kept.isEmpty() || !ledger.amend(own.get(), halted, kept.get().archive());
+      return Optional.of(halted);
     }
 
     /**

@@ -370,7 +370,16 @@ public record GuestRecord(
 
   /** This record after the guest's process has ended in the given way. */
   public GuestRecord ended(End end) {
-    Run over =
+    return withRun(end, Optional.empty());
+  }
+
+  /** This record after libvirt has halted the guest, or has resumed it. */
+  public GuestRecord halted(Optional<Halt> cause) {
+    return withRun(run.end(), cause);
+  }
+
+  private GuestRecord withRun(End end, Optional<Halt> halt) {
+    Run next =
         new Run(
             run.machine(),
             run.host(),
@@ -382,9 +391,9 @@ public record GuestRecord(
             run.noted(),
             run.paused(),
             end,
-            Optional.empty(),
+            halt,
             run.isArrival());
-    return new GuestRecord(guest, over, leases, restarts, tried, starter, firmware, home);
+    return new GuestRecord(guest, next, leases, restarts, tried, starter, firmware, home);
   }
 
   /**

@@ -354,6 +354,8 @@ public final class Scenario implements World.Driver {
       case "record is unwritable" -> guest.traits().add(Vm.Trait.UNWRITABLE_RECORD);
       case "record is writable" -> guest.traits().remove(Vm.Trait.UNWRITABLE_RECORD);
       case "record is damaged" -> world.records().damage(guest.uuid());
+      case "source is left paused" -> sourceOf(guest).halt(Optional.of(Halt.NOT_RESUMED));
+      case "source is killed" -> sourceOf(guest).end(End.CRASHED);
       case "record is copied" -> world.records().copy(guest.uuid());
       case "record is put back" -> world.records().putBack(guest.uuid());
       case "record is removed" -> world.records().remove(guest.uuid());
@@ -496,6 +498,15 @@ public final class Scenario implements World.Driver {
     } else {
       throw new IllegalArgumentException("leasehold cannot: " + command + " " + operands);
     }
+  }
+
+  /** Returns the process from which a guest is migrating. */
+  private Qemu sourceOf(Vm guest) {
+    return world.hosts().stream()
+        .flatMap(it -> it.daemon().stream())
+        .flatMap(it -> it.libvirt().leaving(guest).stream())
+        .findFirst()
+        .orElseThrow();
   }
 
   /** Makes a change unless the {@link OverrideCheck} refuses it. */

@@ -120,6 +120,11 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     return processes.stream().filter(Qemu::runs).toList();
   }
 
+  /** Returns the process of a guest that has stopped its CPUs for a migration. */
+  Optional<Qemu> leaving(Vm guest) {
+    return processes.stream().filter(it -> it.guest().equals(guest) && it.phase() == Qemu.Phase.LEAVING).findFirst();
+  }
+
   Optional<Qemu> processOf(HolderId holder) {
     return processes.stream().filter(qemu -> qemu.holder().equals(holder)).findFirst();
   }
