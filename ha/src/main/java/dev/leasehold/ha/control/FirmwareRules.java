@@ -3,6 +3,7 @@ package dev.leasehold.ha.control;
 
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.FirmwareVersion;
+import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.ShellWord;
@@ -23,6 +24,7 @@ import java.util.Set;
  *
  * @param guest the guest's name
  * @param version the version in the guest's record; empty if this host has read no record
+ * @param mayHaveMovedOn see {@link #isLater}
  * @param isRecordRefused whether the guest has a record that this host refuses as damaged or old
  * @param mayBeRecorded whether the host of {@code version} lives, and so may yet record newer state
  * @param lastWriter the last process of this guest that has run on its disks
@@ -34,6 +36,7 @@ record FirmwareRules(
     String guest,
     Ports.Settings host,
     Optional<FirmwareVersion> version,
+    boolean mayHaveMovedOn,
     boolean isRecordRefused,
     boolean mayBeRecorded,
     Optional<LastWriter> lastWriter,
@@ -77,13 +80,26 @@ record FirmwareRules(
 
   /** Returns the process that has run on the guest's disks after the recorded run, if one has. */
   private Optional<LastWriter> unrecordedRun() {
-    return lastWriter.filter(writer -> version.map(it -> isLater(writer, it)).orElse(true));
+    return lastWriter.filter(
+        writer -> version.map(it -> isLater(writer, it, mayHaveMovedOn)).orElse(true));
   }
 
-  /** Whether a process has run after the run that has written a version of the firmware state. */
-  static boolean isLater(LastWriter writer, FirmwareVersion version) {
+  /**
+   * Whether a process has run after the run that has written a version of the firmware state.
+   *
+   * @param mayHaveMovedOn whether the record itself says that a later run may lack a record. Then
+   *     the clocks of two hosts need not be compared
+   */
+  static boolean isLater(LastWriter writer, FirmwareVersion version, boolean mayHaveMovedOn) {
     return !version.run().isWriter(version.host(), writer)
-        && writer.since().isAfter(version.since());
+        && (mayHaveMovedOn || writer.since().isAfter(version.since()));
+  }
+
+  /** Whether a record says that the guest has migrated away, or says nothing of its last run. */
+  static boolean mayHaveMovedOn(GuestRecord record) {
+    return record.run().end() == GuestRecord.End.MIGRATED
+        || record.run().isArrival()
+        || record.isForgotten();
   }
 
   /** Whether this host's file has the newest state. */

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
-import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.ha.record.Definition;
@@ -13,6 +12,7 @@ import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecord.Run;
 import dev.leasehold.ha.record.GuestRecord.Traits;
 import dev.leasehold.ha.record.GuestRecords;
+import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.PathLinks;
 import dev.leasehold.ha.record.UnfitReason;

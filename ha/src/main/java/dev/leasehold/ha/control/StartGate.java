@@ -389,6 +389,7 @@ public final class StartGate {
         guest.name(),
         ports.settings(),
         version,
+        record.filter(FirmwareRules::mayHaveMovedOn).isPresent(),
         isUnreadable,
         mayBeRecorded,
         writer,

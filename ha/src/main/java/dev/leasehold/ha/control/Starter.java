@@ -222,6 +222,7 @@ final class Starter {
             Optional.of(StopRecorder.untilExit(lost.firmwareVersion(), ledger.note().ending())),
             false,
             false,
+            false,
             Optional.empty(),
             firmware.copies(),
             definitionOf(lost).map(Definition.Local::written),

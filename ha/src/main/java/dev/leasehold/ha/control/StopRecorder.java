@@ -344,7 +344,10 @@ final class StopRecorder {
     Optional<FirmwareVersion> version = Optional.of(recorded);
     Optional<LastWriter> later =
         ending.filter(it -> !recorded.isOf(host.machine(), it.run())).isPresent()
-            ? ledger.lastWriter(record.leases()).filter(it -> FirmwareRules.isLater(it, recorded))
+            ? ledger
+                .lastWriter(record.leases())
+                .filter(
+                    it -> FirmwareRules.isLater(it, recorded, FirmwareRules.mayHaveMovedOn(record)))
             : Optional.empty();
     if (later.isPresent()) {
       version =

@@ -230,13 +230,17 @@ public record GuestRecovery(
   }
 
   private void change(RestoredGuest guest, UnaryOperator<GuestRecord> change) throws IOException {
-    GuestStore.RecordWithArchive kept = kept(guest);
-    store.orElseThrow().keep(change.apply(kept.record()), kept.archive());
+    if (!unchecked.orElseThrow().amendRestored(guest.uuid(), change)) {
+      throw hasChanged(guest);
+    }
+  }
+
+  private static IOException hasChanged(RestoredGuest guest) {
+    return new IOException("the record of guest " + guest.name() + " has just been changed");
   }
 
   private GuestStore.RecordWithArchive kept(RestoredGuest guest) throws IOException {
     Optional<GuestStore.RecordWithArchive> kept = unchecked.orElseThrow().kept(guest.uuid());
-    return kept.orElseThrow(
-        () -> new IOException("the record of guest " + guest.name() + " has just been changed"));
+    return kept.orElseThrow(() -> hasChanged(guest));
   }
 }

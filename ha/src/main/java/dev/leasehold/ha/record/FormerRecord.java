@@ -49,17 +49,26 @@ record FormerRecord(GuestRecord record, GuestArchive archive, long serial) {
   /**
    * Whether this record is newer than one in the present format, because the guest has been on a
    * host of 0.5.0 since. The source of a migration writes its end after the destination's record,
-   * but with an older version of a lease.
+   * but with an older version of a lease. Without a common lease, only the clocks can tell.
    *
    * @param replaced the highest serial number that the writers of the other record have seen
    */
   boolean isNewerThan(GuestRecord other, long replaced) {
-    return serial > replaced
-        && record.leases().stream()
-            .noneMatch(
-                own ->
-                    other.leases().stream()
-                        .anyMatch(it -> it.name().equals(own.name()) && it.lver() > own.lver()));
+    for (GuestRecord.RecordedLease own : record.leases()) {
+      for (GuestRecord.RecordedLease its : other.leases()) {
+        if (own.name().equals(its.name())) {
+          return serial > replaced && own.lver() >= its.lver();
+        }
+      }
+    }
+    return serial > replaced && record.run().noted().isAfter(other.run().noted());
+  }
+
+  /** Replaces the file of 0.5.0 in a recovery, which can add no file to a lease device. */
+  static void rewrite(SealedFiles files, GuestRecord next, GuestArchive archive, long serial)
+      throws IOException {
+    Fields head = RecordFormat.fields(next).put("serial", serial);
+    files.write(nameOf(next.uuid()), RecordFormat.KIND.encode(head), archive.bytes());
   }
 
   /** Keeps hosts of 0.5.0 from restarting a guest, if it has a record that they can read. */

@@ -282,7 +282,8 @@ public final class GuestStore implements GuestRecords {
     serials.forgetGuests();
     for (String name : directory.names(RecordName.PREFIX)) {
       if (RecordName.of(name).filter(it -> it.role() == Role.SEEN).isPresent()) {
-        directory.remove(name);
+        // An empty mark does not count. Without a daemon, no file can be removed from a device.
+        directory.replace(name, new byte[0]);
       }
     }
   }
@@ -495,8 +496,23 @@ public final class GuestStore implements GuestRecords {
   }
 
   /**
-   * Like {@link #recordRun}, but replaces whatever record the guest has. That is safe only while
-   * the guest can run nowhere else, as in the recovery of a site.
+   * Changes a guest's record during the recovery of a site, in the file that has it. No daemon of
+   * the guest's host may run.
+   *
+   * @return false if the guest has no record
+   */
+  public boolean amendRestored(UUID guest, UnaryOperator<GuestRecord> change) throws IOException {
+    Optional<Newest> newest = newest(guest, true);
+    if (newest.isPresent()) {
+      writer.amendInPlace(
+          files(), newest.get(), change.apply(newest.get().record()), newest.get().archive());
+      listing.announceChange();
+    }
+    return newest.isPresent();
+  }
+
+  /**
+   * Like {@link #recordRun}, for a cluster in which no other host runs the guest, as in the demo.
    */
   public void keep(GuestRecord record, GuestArchive archive) throws IOException {
     SealedFiles files = files();
@@ -521,14 +537,15 @@ public final class GuestStore implements GuestRecords {
     if (!now.record().equals(Optional.of(read))) {
       return false;
     }
-    var _ = writer.amend(files, now, next, archive);
+    writer.amend(files, now, next, archive);
     listing.announceChange();
     return true;
   }
 
   @Override
   public void announceArrival(UUID guest, Run arrival) throws IOException {
-    writer.announce(files(), guest, reader.list(guest), arrival);
+    SealedFiles files = files();
+    writer.announce(files, guest, reader.read(files, guest, false), arrival);
   }
 
   @Override

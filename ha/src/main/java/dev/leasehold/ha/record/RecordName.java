@@ -41,6 +41,11 @@ record RecordName(UUID guest, long epoch, String id, Role role) {
     }
   }
 
+  /** Returns the name of the file that has a version of a guest's record. */
+  static RecordName ofRecord(UUID guest, RecordVersion version) {
+    return new RecordName(guest, version.epoch(), version.id(), Role.RECORD);
+  }
+
   /** Parses a name; empty if it has another shape. */
   static Optional<RecordName> of(String name) {
     Matcher parts = SHAPE.matcher(name);

@@ -178,7 +178,7 @@ final class RecordReader {
     try {
       // A former record is read before the listing, because it is removed after its replacement.
       if (listed.map(Names::hasFormer).orElse(true)) {
-        former = FormerRecord.read(files, guest, withArchive);
+        former = FormerRecord.read(files, guest, false);
       }
     } catch (DamagedRecordException e) {
       damage = Optional.of(String.valueOf(e.getMessage()));
@@ -187,23 +187,51 @@ final class RecordReader {
         new Names(
             (listed.isPresent() ? listed.get() : list(guest)).all(),
             former.isPresent() || damage.isPresent());
-    Optional<Newest> newest = Optional.empty();
-    try {
-      for (RecordName name : names.candidates()) {
-        Optional<Newest> candidate = open(files, name, withArchive);
-        if (candidate.isEmpty()) {
-          return Optional.empty();
-        }
-        newest = newest.filter(it -> it.version().isAfter(candidate.get().version()));
-        newest = newest.or(() -> candidate);
-      }
-    } catch (DamagedRecordException e) {
-      damage = Optional.of(String.valueOf(e.getMessage()));
+    if (damage.isPresent() || (names.candidates().isEmpty() && former.isEmpty())) {
+      return Optional.of(new Reading(names, seen, Optional.empty(), damage, false));
     }
-    return Optional.of(
-        damage.isPresent() || (newest.isEmpty() && former.isEmpty())
-            ? new Reading(names, seen, Optional.empty(), damage, false)
-            : accept(files, guest, names, seen, newerOf(newest, former)));
+    try {
+      Optional<Newest> newest = newestOf(files, names.candidates(), former, withArchive);
+      return newest.isEmpty()
+          ? Optional.empty()
+          : Optional.of(accept(files, guest, names, seen, newest.get()));
+    } catch (DamagedRecordException e) {
+      return Optional.of(
+          new Reading(
+              names, seen, Optional.empty(), Optional.of(String.valueOf(e.getMessage())), false));
+    }
+  }
+
+  /** Reads the archive of the winner only, so that a damaged archive of a loser does no harm. */
+  private static Optional<Newest> newestOf(
+      SealedFiles files,
+      List<RecordName> candidates,
+      Optional<FormerRecord> former,
+      boolean withArchive)
+      throws IOException {
+    if (former.isEmpty() && candidates.size() == 1) {
+      return open(files, candidates.getFirst(), withArchive);
+    }
+    Optional<Newest> best = Optional.empty();
+    for (RecordName name : candidates) {
+      Optional<Newest> candidate = open(files, name, false);
+      if (candidate.isEmpty()) {
+        return Optional.empty();
+      }
+      best = best.filter(it -> it.version().isAfter(candidate.get().version())).or(() -> candidate);
+    }
+    Newest winner = newerOf(best, former);
+    UUID guest = winner.record().uuid();
+    if (!withArchive) {
+      return Optional.of(winner);
+    }
+    return winner.isFormer()
+        ? FormerRecord.read(files, guest, true).map(it -> overtaking(it, winner.version()))
+        : open(files, RecordName.ofRecord(guest, winner.version()), true);
+  }
+
+  private static Newest overtaking(FormerRecord former, RecordVersion overtaken) {
+    return new Newest(former.record(), former.archive(), overtaken, former.serial(), true);
   }
 
   private static Optional<Newest> open(SealedFiles files, RecordName name, boolean withArchive)
@@ -226,14 +254,7 @@ final class RecordReader {
     return former
         .filter(
             it -> present.map(own -> it.isNewerThan(own.record, own.replacedSerial)).orElse(true))
-        .map(
-            it ->
-                new Newest(
-                    it.record(),
-                    it.archive(),
-                    present.map(Newest::version).orElse(RecordVersion.NONE),
-                    it.serial(),
-                    true))
+        .map(it -> overtaking(it, present.map(Newest::version).orElse(RecordVersion.NONE)))
         .orElseGet(present::orElseThrow);
   }
 
@@ -244,7 +265,8 @@ final class RecordReader {
     RecordVersion marked = heedsOtherHosts ? highestMark(files, names) : RecordVersion.NONE;
     RecordVersion highest = Collections.max(List.of(seen.version(), marked, newest.version()));
     if (highest.isAfter(newest.version())
-        || (newest.isFormer() && newest.replacedSerial() < seen.formerSerial())) {
+        || (newest.version().equals(seen.version())
+            && newest.replacedSerial() < seen.formerSerial())) {
       String refusal =
           ("%s has seen a newer record of guest %s, so an old one was put back (a start by hand"
                   + " replaces it; after a restore from a backup, see \"leasehold setup"

@@ -11,6 +11,7 @@ import dev.leasehold.ha.record.RecordReader.Newest;
 import dev.leasehold.ha.record.RecordReader.Reading;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
@@ -40,6 +41,11 @@ final class RecordWriter {
   /** The file of each guest that this process may write again. It is taken out during a write. */
   private final Map<UUID, RecordName> ownFiles = new ConcurrentHashMap<>();
 
+  /** The last record of a process whose write has failed, and may still land. */
+  private final Map<UUID, Pending> pending = new ConcurrentHashMap<>();
+
+  private record Pending(GuestRecord record, RecordVersion version) {}
+
   private final Map<UUID, OwnArrival> ownArrivals = new ConcurrentHashMap<>();
 
   private record OwnArrival(RecordName file, Run run) {}
@@ -65,19 +71,54 @@ final class RecordWriter {
     List<RecordName> replaced = new ArrayList<>(read.names().of(Role.WITHDRAWAL));
     Optional<Newest> updated =
         read.newest().filter(it -> !it.isFormer() && isUpdateOf(it.record(), next));
+    RecordVersion version;
     if (updated.isPresent()) {
+      version = versionAfter(updated.get(), next);
       RecordVersion base = updated.get().version();
-      if (!amend(files, read, next, archive).id().equals(base.id())) {
+      if (!version.id().equals(base.id())) {
         // An earlier daemon of this host has written that file, or this one has given it up.
-        replaced.add(new RecordName(next.uuid(), base.epoch(), base.id(), Role.RECORD));
+        replaced.add(RecordName.ofRecord(next.uuid(), base));
       }
     } else {
-      long epoch = Math.max(read.seen().epoch(), highestEpoch(files, read, replaced)) + 1;
-      long rank = RecordVersion.rankOf(next, read.record());
-      RecordVersion version = RecordVersion.first(epoch, rank, next, newId());
-      ownFiles.put(next.uuid(), write(files, read, version, next, archive));
+      long epoch = Math.max(read.seen().epoch(), highestEpoch(files, read, replaced));
+      RecordName own = ownFiles.get(next.uuid());
+      if (read.newest().isEmpty() && own != null && read.names().all().contains(own)) {
+        // What cannot be removed must not make each further attempt add a file.
+        removeAll(replaced.stream().filter(it -> it.role() != Role.WITHDRAWAL).toList());
+      }
+      RecordVersion first =
+          RecordVersion.first(epoch + 1, RecordVersion.rankOf(next, read.record()), next, newId());
+      // A retry outranks the failed write within its epoch. A higher epoch could hide a later run.
+      Pending failed = pending.get(next.uuid());
+      version =
+          failed == null || failed.version().epoch() < first.epoch()
+              ? first
+              : Collections.max(List.of(first, failed.version().next(next, first.id())));
     }
+    pending.put(next.uuid(), new Pending(next, version));
+    ownFiles.put(next.uuid(), write(files, read, version, next, archive));
+    pending.remove(next.uuid());
     removeAll(replaced);
+  }
+
+  /** Returns the version of a failed write about the same process, which a record must outrank. */
+  private RecordVersion pendingOf(GuestRecord next) {
+    return Optional.ofNullable(pending.get(next.uuid()))
+        .filter(it -> it.record().isOf(next.run().machine(), next.run().id()))
+        .map(Pending::version)
+        .orElse(RecordVersion.NONE);
+  }
+
+  /** Returns the version of a record that is derived from the newest one, and takes its file. */
+  private RecordVersion versionAfter(Newest newest, GuestRecord next) {
+    RecordVersion stored = newest.isFormer() ? converted(newest) : newest.version();
+    RecordVersion base = Collections.max(List.of(stored, pendingOf(next)));
+    String id =
+        Optional.ofNullable(ownFiles.remove(next.uuid()))
+            .filter(it -> it.epoch() == base.epoch())
+            .map(RecordName::id)
+            .orElseGet(this::newId);
+    return base.next(next, id);
   }
 
   private static boolean isUpdateOf(GuestRecord base, GuestRecord next) {
@@ -120,25 +161,45 @@ final class RecordWriter {
     }
   }
 
-  /** Writes a record that was derived from the newest one in its epoch, and returns its file. */
-  RecordName amend(SealedFiles files, Reading read, GuestRecord next, GuestArchive archive)
+  /** Writes a record that was derived from the newest one, in the same epoch. */
+  void amend(SealedFiles files, Reading read, GuestRecord next, GuestArchive archive)
       throws IOException {
-    Newest base = read.newest().orElseThrow();
-    Optional<RecordName> own =
-        Optional.ofNullable(ownFiles.remove(next.uuid()))
-            .filter(it -> it.epoch() == base.version().epoch());
-    RecordVersion version =
-        base.isFormer()
-            ? converted(base, next)
-            : base.version().next(next, own.map(RecordName::id).orElseGet(this::newId));
-    RecordName file = write(files, read, version, next, archive);
-    ownFiles.put(next.uuid(), file);
-    return file;
+    RecordVersion version = versionAfter(read.newest().orElseThrow(), next);
+    ownFiles.put(next.uuid(), write(files, read, version, next, archive));
   }
 
-  /** A {@link FormerRecord} has no epoch. Its successor begins one, with a rank below any run's. */
-  private RecordVersion converted(Newest former, GuestRecord next) {
-    return RecordVersion.first(former.version().epoch() + 1, 0, next, newId());
+  /**
+   * Amends a record in the file that has it. Only the recovery of a site does that: the writer of
+   * that file is gone, and without a daemon no file can be added to a lease device.
+   */
+  void amendInPlace(SealedFiles files, Newest newest, GuestRecord next, GuestArchive archive)
+      throws IOException {
+    if (newest.isFormer()) {
+      FormerRecord.rewrite(files, next, archive, SerialMemory.after(newest.replacedSerial()));
+    } else {
+      RecordVersion version = newest.version().next(next, newest.version().id());
+      seal(files, version, next, archive, newest.replacedSerial());
+    }
+  }
+
+  /** A {@link FormerRecord} has no epoch. Its copy begins one, with a rank below any run's. */
+  private RecordVersion converted(Newest former) {
+    return RecordVersion.first(former.version().epoch() + 1, 0, former.record(), newId());
+  }
+
+  private static void seal(
+      SealedFiles files,
+      RecordVersion version,
+      GuestRecord next,
+      GuestArchive archive,
+      long replaced)
+      throws IOException {
+    Fields head =
+        version.putInto(RecordFormat.fields(next)).put(RecordReader.REPLACED_SERIAL, replaced);
+    files.write(
+        RecordName.ofRecord(next.uuid(), version).text(),
+        RecordFormat.KIND.encode(head),
+        archive.bytes());
   }
 
   private RecordName write(
@@ -148,17 +209,14 @@ final class RecordWriter {
       GuestRecord next,
       GuestArchive archive)
       throws IOException {
-    RecordName name = new RecordName(next.uuid(), version.epoch(), version.id(), Role.RECORD);
     long replaced =
         Math.max(read.seen().formerSerial(), read.newest().map(Newest::replacedSerial).orElse(0L));
-    Fields head =
-        version.putInto(RecordFormat.fields(next)).put(RecordReader.REPLACED_SERIAL, replaced);
-    files.write(name.text(), RecordFormat.KIND.encode(head), archive.bytes());
+    seal(files, version, next, archive, replaced);
     memory.remember(files, next.uuid(), version, replaced);
     if (read.names().hasFormer()) {
       FormerRecord.remove(directory, next.uuid());
     }
-    return name;
+    return RecordName.ofRecord(next.uuid(), version);
   }
 
   /** Withdraws a guest's record. The next {@link #writeRun} that has listed the mark removes it. */
@@ -193,8 +251,9 @@ final class RecordWriter {
    * Announces the destination of a migration. The file has the epoch that the destination is going
    * to begin, so it outlasts a record of the source that is still on its way.
    */
-  void announce(SealedFiles files, UUID guest, Names names, Run arrival) throws IOException {
-    RecordName name = new RecordName(guest, names.epoch() + 1, newId(), Role.ARRIVAL);
+  void announce(SealedFiles files, UUID guest, Reading read, Run arrival) throws IOException {
+    long epoch = Math.max(read.seen().epoch(), highestEpoch(files, read, new ArrayList<>()));
+    RecordName name = new RecordName(guest, epoch + 1, newId(), Role.ARRIVAL);
     files.write(name.text(), RecordFormat.encode(arrival), new byte[0]);
     OwnArrival earlier = ownArrivals.put(guest, new OwnArrival(name, arrival));
     if (earlier != null && earlier.file().epoch() == name.epoch()) {
@@ -239,7 +298,8 @@ final class RecordWriter {
     Optional<Newest> newest = read.newest();
     if (newest.filter(Newest::isFormer).isPresent()) {
       GuestRecord record = newest.get().record();
-      var _ = write(files, read, converted(newest.get(), record), record, newest.get().archive());
+      RecordVersion version = converted(newest.get()).next(record, newId());
+      var _ = write(files, read, version, record, newest.get().archive());
     } else if (newest.isPresent() && read.names().hasFormer()) {
       FormerRecord.remove(directory, guest);
     }

@@ -25,6 +25,13 @@ import java.util.UUID;
  */
 final class SerialMemory {
   private static final RecordKind KIND = new RecordKind("serial", 1);
+
+  /**
+   * Only the thief of a key can write so high an epoch, to use all numbers up. A note of it is void
+   * once this host has none of the keys under which the note was made.
+   */
+  private static final long SUSPECT_EPOCH = 1L << 40;
+
   private static final Duration CENTURY = Duration.ofDays(36_500);
 
   /**
@@ -33,7 +40,7 @@ final class SerialMemory {
    * @param version the highest version; a record with a lower one is a replay
    * @param epoch the highest epoch. It outlasts a restore of the storage, so that no later run gets
    *     the epoch of a record that the restore has discarded
-   * @param formerSerial the highest serial number of a {@link FormerRecord}
+   * @param formerSerial the highest serial number of a {@link FormerRecord} beside that version
    */
   record Seen(RecordVersion version, long epoch, long formerSerial) {}
 
@@ -56,17 +63,15 @@ final class SerialMemory {
 
   // ---- the records of guests ----
 
-  /**
-   * Returns what this host has seen of a guest. A note counts only while this host has one of the
-   * keys under which it was made, because the thief of a key could have used up all epochs.
-   */
+  /** Returns what this host has seen of a guest. */
   Seen seenOf(SealedFiles files, UUID guest) {
     Optional<Fields> note = recall(files.cluster(), RecordName.PREFIX + guest);
     if (note.isEmpty()) {
       return new Seen(RecordVersion.NONE, 0, highest(files.cluster(), FormerRecord.nameOf(guest)));
     }
     try {
-      if (!Collections.disjoint(note.get().all("keys"), files.key().ids())) {
+      if (note.get().get("serial", Long::parseLong) < SUSPECT_EPOCH
+          || !Collections.disjoint(note.get().all("keys"), files.key().ids())) {
         return new Seen(
             RecordVersion.in(note.get()),
             note.get().get("serial", Long::parseLong),
@@ -85,7 +90,11 @@ final class SerialMemory {
     Fields note =
         Collections.max(List.of(version, seen.version()))
             .putInto(new Fields())
-            .put("former", Math.max(formerSerial, seen.formerSerial()))
+            .put(
+                "former",
+                version.isAfter(seen.version())
+                    ? formerSerial
+                    : Math.max(formerSerial, seen.formerSerial()))
             .putAll("keys", files.key().ids());
     replace(
         files.cluster(), RecordName.PREFIX + guest, Math.max(version.epoch(), seen.epoch()), note);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.record;
 
-import static dev.leasehold.ha.record.OpenShare.ARCHIVE;
 import static dev.leasehold.ha.record.OpenShare.GUEST;
 import static dev.leasehold.ha.record.OpenShare.amend;
 import static dev.leasehold.ha.record.OpenShare.nameOf;
@@ -86,7 +85,7 @@ class RecordMishapTest {
     run(kvm1, RUNNING);
     takesNoNewNames = true;
 
-    share.processOn("kvm1").keep(RUNNING.forgotten(), ARCHIVE);
+    assertThat(share.processOn("kvm1").amendRestored(GUEST, GuestRecord::forgotten)).isTrue();
 
     assertThat(kvm2.record(GUEST)).contains(RUNNING.forgotten());
   }
@@ -102,6 +101,18 @@ class RecordMishapTest {
     share.files.putAll(held);
 
     assertThat(kvm1.record(GUEST)).contains(STOPPED);
+  }
+
+  @Test
+  void theRetriesOfARunsFirstRecordDoNotHideTheNextRun() throws IOException {
+    run(kvm1, runOn(1, 4));
+    late(() -> run(kvm1, RUNNING));
+    late(() -> run(kvm1, RUNNING));
+    run(kvm2, runOn(2, 6));
+
+    share.files.putAll(held);
+
+    assertThat(kvm2.record(GUEST)).contains(runOn(2, 6));
   }
 
   @Test
@@ -127,7 +138,7 @@ class RecordMishapTest {
     assertThat(kvm1.record(GUEST)).contains(STOPPED);
   }
 
-  // ---- the key, and a restore ----
+  // ---- the key ----
 
   @Test
   void aStopIsRememberedThroughAChangeOfTheKeyDuringWhichItIsHidden() throws IOException {
@@ -143,22 +154,6 @@ class RecordMishapTest {
     share.files.keySet().removeIf(name -> name.endsWith("-seen"));
 
     assertThat(kvm1.record(GUEST)).isEmpty();
-  }
-
-  @Test
-  void aRunThatARestoreHasDiscardedDoesNotHideALaterStop() throws IOException {
-    run(kvm1, RUNNING);
-    Map<String, byte[]> backup = share.copy();
-    run(kvm1, runOn(1, 9));
-    Map<String, byte[]> discarded = share.copy();
-    share.putBack(backup);
-    kvm1.acceptRestored();
-    kvm1.keep(RUNNING, ARCHIVE); // The last host of the recovery does this.
-    amend(kvm1, RUNNING.forgotten());
-
-    share.files.putAll(discarded);
-
-    assertThat(kvm1.record(GUEST)).isNotEqualTo(Optional.of(runOn(1, 9)));
   }
 
   // ---- version 0.5.0 ----

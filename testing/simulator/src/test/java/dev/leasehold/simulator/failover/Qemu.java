@@ -29,6 +29,7 @@ final class Qemu {
   private boolean hasConnectedAgent;
   private boolean isRecorded;
   private boolean hasStartedUnrecorded;
+  private boolean hasRecordFailed;
   private boolean wasToldToStop;
   private End end = End.NONE;
   private Optional<Map<FirmwareKind, HostFiles.FirmwareFile>> inMemoryOnly = Optional.empty();
@@ -129,6 +130,11 @@ final class Qemu {
     isRecorded = true;
   }
 
+  /** The daemon has warned that it cannot write the record of this process. */
+  void recordHasFailed() {
+    hasRecordFailed = true;
+  }
+
   /** Whether the daemon has ever tried to write a record of this process. */
   boolean isRecorded() {
     return isRecorded;
@@ -174,7 +180,7 @@ final class Qemu {
     hasStartedUnrecorded =
         how != Vm.Start.MIGRATION
             && guest().stored().filter(this::isOf).isEmpty()
-            && (leases.isEmpty() || guest().stored().flatMap(it -> it.guest().unfit()).isPresent());
+            && (leases.isEmpty() || hasRecordFailed);
     inMemoryOnly = Optional.empty();
     phase = Phase.STARTING;
     guest().beginsToRun(this, how);

@@ -292,6 +292,9 @@ final class SimControllers implements Ports.DaemonPort {
 
   @Override
   public void reportProblem(RecordProblem problem) {
+    if (problem.kind() == RecordProblem.Kind.NOT_KEPT) {
+      daemon.libvirt().named(problem.guest()).ifPresent(Qemu::recordHasFailed);
+    }
     addToTimeline(
         problem.kind() == RecordProblem.Kind.COPY
             ? "event duplicate_uuid: guest " + problem.guest() + " is a copy: " + problem.cause()

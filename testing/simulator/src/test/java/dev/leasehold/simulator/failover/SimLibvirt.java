@@ -122,7 +122,13 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
   /** Returns the process of a guest that has stopped its CPUs for a migration. */
   Optional<Qemu> leaving(Vm guest) {
-    return processes.stream().filter(it -> it.guest().equals(guest) && it.phase() == Qemu.Phase.LEAVING).findFirst();
+    return processes.stream()
+        .filter(it -> it.guest().equals(guest) && it.phase() == Qemu.Phase.LEAVING)
+        .findFirst();
+  }
+
+  Optional<Qemu> named(String guest) {
+    return processes.stream().filter(it -> it.definition().name().equals(guest)).findFirst();
   }
 
   Optional<Qemu> processOf(HolderId holder) {
