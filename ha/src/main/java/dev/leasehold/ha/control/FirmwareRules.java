@@ -95,11 +95,14 @@ record FirmwareRules(
         && (mayHaveMovedOn || writer.since().isAfter(version.since()));
   }
 
-  /** Whether a record says that the guest has migrated away, or says nothing of its last run. */
+  /**
+   * Whether a record says that the guest has migrated away, or says nothing of its last run. That
+   * does not hold after a restore of the storage, because the leases may then name an earlier run.
+   */
   static boolean mayHaveMovedOn(GuestRecord record) {
     return record.run().end() == GuestRecord.End.MIGRATED
         || record.run().isArrival()
-        || record.isForgotten();
+        || (record.isForgotten() && !record.firmwareVersion().isInDoubt());
   }
 
   /** Whether this host's file has the newest state. */

@@ -40,6 +40,11 @@ public enum GuestReason {
   CAUSE_UNKNOWN(
       "it has ended, and nothing shows whether somebody has stopped it, so it is not restarted. To"
           + " leave it down, run: leasehold ha %s off. Otherwise %s"),
+  /** The details are those of {@link #DISKS_USED}. */
+  MIGRATED_AWAY(
+      "it has left its host by a migration, and no host has its leases or has recorded it since. If"
+          + " it runs outside this cluster, or is to stay down, run: leasehold ha %s off. Otherwise"
+          + " %s"),
 
   // ---- lost guests that wait for their restart ----
 

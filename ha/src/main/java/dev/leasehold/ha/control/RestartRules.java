@@ -19,6 +19,7 @@ import static dev.leasehold.ha.control.GuestReason.LEAVES_THIS_HOST;
 import static dev.leasehold.ha.control.GuestReason.LEFT_TO_HOST;
 import static dev.leasehold.ha.control.GuestReason.LEFT_TO_OTHERS;
 import static dev.leasehold.ha.control.GuestReason.LOST_UNRECORDED;
+import static dev.leasehold.ha.control.GuestReason.MIGRATED_AWAY;
 import static dev.leasehold.ha.control.GuestReason.MIGRATION_UNRECORDED;
 import static dev.leasehold.ha.control.GuestReason.NOT_FENCED;
 import static dev.leasehold.ha.control.GuestReason.NO_ROOM;
@@ -171,10 +172,10 @@ final class RestartRules {
         downtime.blockedAt(
             host.nanos(), record.run().end() == End.UNKNOWN ? Duration.ZERO : REPORT_DELAY);
     String name = ShellWord.of(record.guest().name());
+    GuestReason reason = record.run().end() == End.MIGRATED ? MIGRATED_AWAY : CAUSE_UNKNOWN;
     return again(
         found,
-        Decision.of(
-                next.isDown() ? FAILED : UNKNOWN, CAUSE_UNKNOWN, name, StartAdvice.afterEnd(record))
+        Decision.of(next.isDown() ? FAILED : UNKNOWN, reason, name, StartAdvice.afterEnd(record))
             .during(next));
   }
 

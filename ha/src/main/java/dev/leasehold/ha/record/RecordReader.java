@@ -265,7 +265,7 @@ final class RecordReader {
     RecordVersion marked = heedsOtherHosts ? highestMark(files, names) : RecordVersion.NONE;
     RecordVersion highest = Collections.max(List.of(seen.version(), marked, newest.version()));
     if (highest.isAfter(newest.version())
-        || (newest.version().equals(seen.version())
+        || ((newest.isFormer() || newest.version().equals(seen.version()))
             && newest.replacedSerial() < seen.formerSerial())) {
       String refusal =
           ("%s has seen a newer record of guest %s, so an old one was put back (a start by hand"

@@ -32,7 +32,10 @@ record RecordVersion(long epoch, long rank, long revision, int precedence, Strin
    * What a stop adds to the revision. No series of writes that have missed the stop can overtake
    * it, so a guest that a person has stopped is never started.
    */
-  private static final long LEAP_OF_STOP = 1L << 32;
+  private static final long LEAP_OF_STOP = 1L << 40;
+
+  /** An end with an unknown cause may have been a stop, but it gives way to a known stop. */
+  private static final long LEAP_OF_UNKNOWN_END = 1L << 20;
 
   private static final Comparator<RecordVersion> ORDER =
       Comparator.comparingLong(RecordVersion::epoch)
@@ -48,8 +51,12 @@ record RecordVersion(long epoch, long rank, long revision, int precedence, Strin
 
   /** Returns the version of a record that was derived from the record with this version. */
   RecordVersion next(GuestRecord record, String fileId) {
-    End end = record.run().end();
-    long step = end == End.ON_PURPOSE || end == End.UNKNOWN ? LEAP_OF_STOP : 1;
+    long step =
+        switch (record.run().end()) {
+          case ON_PURPOSE -> LEAP_OF_STOP;
+          case UNKNOWN -> LEAP_OF_UNKNOWN_END;
+          default -> 1;
+        };
     return new RecordVersion(epoch, rank, revision + step, precedenceOf(record), fileId);
   }
 

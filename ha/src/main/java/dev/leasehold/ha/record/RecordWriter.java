@@ -85,6 +85,7 @@ final class RecordWriter {
       if (read.newest().isEmpty() && own != null && read.names().all().contains(own)) {
         // What cannot be removed must not make each further attempt add a file.
         removeAll(replaced.stream().filter(it -> it.role() != Role.WITHDRAWAL).toList());
+        removeFormer(read, next.uuid());
       }
       RecordVersion first =
           RecordVersion.first(epoch + 1, RecordVersion.rankOf(next, read.record()), next, newId());
@@ -98,6 +99,7 @@ final class RecordWriter {
     pending.put(next.uuid(), new Pending(next, version));
     ownFiles.put(next.uuid(), write(files, read, version, next, archive));
     pending.remove(next.uuid());
+    removeFormer(read, next.uuid());
     removeAll(replaced);
   }
 
@@ -166,6 +168,7 @@ final class RecordWriter {
       throws IOException {
     RecordVersion version = versionAfter(read.newest().orElseThrow(), next);
     ownFiles.put(next.uuid(), write(files, read, version, next, archive));
+    removeFormer(read, next.uuid());
   }
 
   /**
@@ -213,10 +216,14 @@ final class RecordWriter {
         Math.max(read.seen().formerSerial(), read.newest().map(Newest::replacedSerial).orElse(0L));
     seal(files, version, next, archive, replaced);
     memory.remember(files, next.uuid(), version, replaced);
-    if (read.names().hasFormer()) {
-      FormerRecord.remove(directory, next.uuid());
-    }
     return RecordName.ofRecord(next.uuid(), version);
+  }
+
+  /** Removes a guest's {@link FormerRecord}, which a record in the present format has replaced. */
+  private void removeFormer(Reading read, UUID guest) throws IOException {
+    if (read.names().hasFormer()) {
+      FormerRecord.remove(directory, guest);
+    }
   }
 
   /** Withdraws a guest's record. The next {@link #writeRun} that has listed the mark removes it. */
@@ -300,8 +307,9 @@ final class RecordWriter {
       GuestRecord record = newest.get().record();
       RecordVersion version = converted(newest.get()).next(record, newId());
       var _ = write(files, read, version, record, newest.get().archive());
-    } else if (newest.isPresent() && read.names().hasFormer()) {
-      FormerRecord.remove(directory, guest);
+    }
+    if (newest.isPresent()) {
+      removeFormer(read, guest);
     }
     removeAll(obsoleteIn(read));
   }

@@ -137,6 +137,20 @@ class RecordOrderTest {
   // ---- late writes ----
 
   @Test
+  void aLateStopOutranksWhatHasFollowedAnUnknownEnd() throws IOException {
+    GuestRecord unknown = runOn(1, 5).ended(End.UNKNOWN);
+    run(kvm1, runOn(1, 5));
+    amend(kvm1, unknown);
+    late(() -> amend(kvm2, unknown.forgotten()));
+    amend(kvm1, unknown.with(unknown.firmwareVersion()));
+    amend(kvm1, runOn(1, 5).ended(End.CRASHED));
+
+    land();
+
+    assertAllRead(unknown.forgotten());
+  }
+
+  @Test
   void theLateEndOfASourceDoesNotHideItsDestination() throws IOException {
     run(kvm1, runOn(1, 5));
     late(() -> amend(kvm1, runOn(1, 5).ended(End.ON_PURPOSE)));

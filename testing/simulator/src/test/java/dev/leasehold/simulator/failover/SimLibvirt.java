@@ -95,6 +95,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
   /** The steps of a migration after which a scenario can have it stand still. */
   enum MigrationStep {
+    /** The destination has announced itself. The migration is then cancelled. */
+    ANNOUNCEMENT,
     /** The source shares its leases. */
     OFFER,
     /** The destination shares them too, runs the guest, and waits for the source's share to end. */
@@ -238,7 +240,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
         () -> {
           daemon.gate(qemu, gate -> gate.arrives(qemu.named()));
           daemon.gateWithHa(qemu, gate -> gate.beforeArrival(qemu.named()));
-          if (!source.runs() || !qemu.process().alive()) {
+          if (last == MigrationStep.ANNOUNCEMENT || !source.runs() || !qemu.process().alive()) {
             throw new IOException("the migration has failed");
           }
           try {

@@ -560,7 +560,8 @@ final class Vm {
     }
     if (mayHaveLostEvidence || ended.stream().anyMatch(Qemu::hasLostItsCause)) {
       // If the host has died between two releases, that looks like the removal of a disk.
-      doubts.addAll(Set.of(GuestReason.CAUSE_UNKNOWN, GuestReason.DISKS_CHANGING));
+      doubts.addAll(
+          Set.of(GuestReason.CAUSE_UNKNOWN, GuestReason.MIGRATED_AWAY, GuestReason.DISKS_CHANGING));
     }
     if (stored().filter(it -> isSetBack(it.run().member())).isPresent()) {
       doubts.add(GuestReason.OVERDUE);

@@ -9,6 +9,7 @@ import static dev.leasehold.ha.record.OpenShare.poll;
 import static dev.leasehold.ha.record.OpenShare.run;
 import static dev.leasehold.ha.record.OpenShare.runOn;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import dev.leasehold.ha.record.GuestRecord.End;
 import java.io.IOException;
@@ -17,7 +18,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** Attacks on a guest's record by somebody who writes the share, and lacks the cluster key. */
-class ShareWriterTest {
+class RecordAttackTest {
   private static final long LAST_EPOCH = 999_999_999_999_999_999L;
   private static final GuestRecord RUNNING = runOn(1, 5);
   private static final GuestRecord STOPPED = RUNNING.ended(End.ON_PURPOSE);
@@ -152,5 +153,42 @@ class ShareWriterTest {
     share.key = share.key.withoutOldKey();
 
     assertThat(kvm1.record(GUEST)).isEmpty();
+  }
+
+  @Test
+  void anOldRecordOfTheFormerVersionIsRefusedBesideAnyPresentOne() throws IOException {
+    run(kvm1, runOn(1, 4));
+    share.writeFormer(RUNNING, 100);
+    Map<String, byte[]> running = share.copy();
+    share.files.clear();
+    share.writeFormer(STOPPED, 200);
+    assertThat(kvm2.record(GUEST)).contains(STOPPED);
+
+    share.putBack(running);
+
+    assertThat(kvm2.record(GUEST)).isEmpty();
+  }
+
+  @Test
+  void noFilesPileUpBesideAFormerRecordThatCannotBeRemoved() {
+    String former = FormerRecord.nameOf(GUEST);
+    share.files.put(former, new byte[1]);
+    share.records =
+        new OpenShare.Memory(share.files) {
+          @Override
+          public void remove(String name) throws IOException {
+            if (name.equals(former)) {
+              throw new IOException("it is a directory");
+            }
+            super.remove(name);
+          }
+        };
+    GuestStore host = share.processOn("kvm1");
+
+    for (int tries = 0; tries < 3; tries++) {
+      assertThatIOException().isThrownBy(() -> run(host, RUNNING));
+    }
+
+    assertThat(share.files.keySet()).filteredOn(it -> it.startsWith(RecordName.PREFIX)).hasSize(1);
   }
 }
