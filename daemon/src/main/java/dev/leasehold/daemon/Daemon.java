@@ -53,6 +53,7 @@ import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.KernelWatchdogs;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Report;
+import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -395,9 +396,6 @@ final class Daemon {
 
   /** Logs a task that ended with an exception. That is a bug, and must not go unnoticed. */
   private void taskFailed(String task, Throwable failure) {
-    log.error("internal error in the task " + task + ": " + failure);
-    for (StackTraceElement frame : failure.getStackTrace()) {
-      log.debug("  at " + frame);
-    }
+    log.error(Reason.ofBug("the task " + task, failure));
   }
 }

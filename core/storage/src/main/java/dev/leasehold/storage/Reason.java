@@ -3,6 +3,8 @@ package dev.leasehold.storage;
 
 import dev.leasehold.ondisk.LeaseException;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.io.UncheckedIOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryNotEmptyException;
@@ -80,6 +82,14 @@ public final class Reason {
       case OutOfMemoryError _ -> "there is not enough memory";
       default -> "internal error at " + place(why);
     };
+  }
+
+  /** The report of a bug with its stack trace, in one line so that no log can split it. */
+  public static String ofBug(String where, Throwable bug) {
+    StringWriter trace = new StringWriter();
+    bug.printStackTrace(new PrintWriter(trace));
+    return "internal error in %s; please report it with this trace: %s"
+        .formatted(where, trace.toString().strip().replaceAll("\\s+", " "));
   }
 
   /** The source location in our code at which the exception was thrown, for a bug report. */

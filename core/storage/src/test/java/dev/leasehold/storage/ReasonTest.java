@@ -42,4 +42,11 @@ class ReasonTest {
     assertThat(Reason.of(new NullPointerException("dev.leasehold.Some is null")))
         .matches("internal error at ReasonTest\\.java:[0-9]+");
   }
+
+  @Test
+  void theReportOfABugHasItsWholeTraceInOneLine() {
+    assertThat(Reason.ofBug("a task", new IllegalStateException(new IOException("the cause"))))
+        .contains("a task", "at dev.leasehold.storage.ReasonTest.", "Caused by")
+        .doesNotContain("\n");
+  }
 }

@@ -10,9 +10,8 @@ import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
+import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.io.PrintWriter;
-import java.io.StringWriter;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -147,14 +146,9 @@ public record Ports(
     return RecordedLeases.heldBy(pid, cluster.ownLeases());
   }
 
-  /** Logs an unexpected exception with its trace, in one line so that no log can split it. */
+  /** Logs an unexpected exception with its trace. */
   void reportBug(String where, RuntimeException bug) {
-    StringWriter trace = new StringWriter();
-    bug.printStackTrace(new PrintWriter(trace));
-    daemon.log(
-        System.Logger.Level.ERROR,
-        "internal error in %s; please report it with this trace: %s"
-            .formatted(where, trace.toString().strip().replaceAll("\\s+", " ")));
+    daemon.log(System.Logger.Level.ERROR, Reason.ofBug(where, bug));
   }
 
   void warn(String line) {
