@@ -468,13 +468,26 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
             qemu.id().startTicks(),
             host.now(),
             "");
+    boolean isWritten = true;
     for (Vm.Disk disk : qemu.guest().disks()) {
       try {
         daemon.manager().leases().setLastWriter(qemu.holder(), disk.lease().id(), writer);
         qemu.guest().isNamedAsWriter(qemu);
       } catch (LeaseException e) {
         host.log("the last writer of " + disk.name() + " is not written");
+        isWritten = false;
       }
+    }
+    if (!isWritten) {
+      // GuestFollower tries again in the same way, for as long as the process lives.
+      daemon.spawn(
+          "last writer",
+          () -> {
+            daemon.tasks().sleep(Duration.ofSeconds(2));
+            if (qemu.process().alive()) {
+              writeLastWriter(qemu);
+            }
+          });
     }
   }
 
