@@ -74,6 +74,11 @@ class FailoverSeedsTest {
   }
 
   @Test
+  void aGuestThatIsLostAfterAnUnrecordedStartAndAMigrationRaisesAnAlarm() {
+    assertThat(FailoverRun.play(9826, false).violation()).isEmpty();
+  }
+
+  @Test
   void aSeedAlwaysPlaysTheSame() {
     assertThat(FailoverRun.play(FIRST, true)).isEqualTo(FailoverRun.play(FIRST, true));
   }

@@ -138,7 +138,8 @@ final class Vm {
   private boolean hasLostRecord;
 
   /**
-   * Whether a command has asked for a disk, or a lease file was removed, since the last run began.
+   * Whether a command has asked for a disk, or a lease file was removed, since the last run began,
+   * or that run continues one that had no record.
    */
   private boolean mayHaveLostEvidence;
 
@@ -432,11 +433,12 @@ final class Vm {
     }
     reportedDowntime = scheduler.now() - reportedDownAt.orElse(scheduler.now());
     reportedDownAt = Optional.empty();
+    // No record describes a guest that has migrated from an unrecorded start, so none restarts it.
+    mayHaveLostEvidence = how == Start.MIGRATION && last.filter(this::lacksRecord).isPresent();
     last = Optional.of(qemu);
     intent = Intent.RUNS;
     ended.clear();
     recordedAtStart = Map.of();
-    mayHaveLostEvidence = false;
     wasWritten = false;
     leftovers.remove(qemu.host());
   }
@@ -684,11 +686,14 @@ final class Vm {
 
   /** Says which known limit keeps a guest down that should run. */
   Optional<String> excuse() {
-    Qemu qemu = last.orElseThrow();
-    if (stored().filter(qemu::isOf).isEmpty() && qemu.hasStartedUnrecorded()) {
+    if (lacksRecord(last.orElseThrow())) {
       return Optional.of("it was started while its host could not write its record");
     }
     return Optional.of("its record was removed").filter(_ -> stored().isEmpty() && hasLostRecord);
+  }
+
+  private boolean lacksRecord(Qemu qemu) {
+    return stored().filter(qemu::isOf).isEmpty() && qemu.hasStartedUnrecorded();
   }
 
   String describe() {
