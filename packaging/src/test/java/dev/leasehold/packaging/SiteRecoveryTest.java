@@ -151,7 +151,8 @@ class SiteRecoveryTest {
     for (DebianHost host : List.of(kvm1, kvm2)) {
       host.until("leasehold status | grep ROLLED");
     }
-    kvm1.ok("cp -a /mnt/share/snapshot/. /srv/nas");
+    // A rollback also removes the records that were written after the snapshot.
+    kvm1.ok("rm /srv/nas/leases/guests/record-* && cp -a /mnt/share/snapshot/. /srv/nas");
 
     assertThat(kvm1.type(SETUP).out()).contains("was rolled back", "is not confirmed");
     assertThat(kvm1.ok(SETUP + " --recover")).contains("This host is recovered");
