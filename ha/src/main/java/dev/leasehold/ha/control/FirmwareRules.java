@@ -96,8 +96,9 @@ record FirmwareRules(
   }
 
   /**
-   * Whether a record says that the guest has migrated away, or says nothing of its last run. That
-   * does not hold after a restore of the storage, because the leases may then name an earlier run.
+   * Whether a record says that the guest has migrated, or says nothing of its last run, so that a
+   * later run may lack a record. A record that a recovery has put in doubt does not count, because
+   * restored leases may name an earlier run.
    */
   static boolean mayHaveMovedOn(GuestRecord record) {
     return record.run().end() == GuestRecord.End.MIGRATED

@@ -64,7 +64,10 @@ record FormerRecord(GuestRecord record, GuestArchive archive, long serial) {
     return serial > replaced && record.run().noted().isAfter(other.run().noted());
   }
 
-  /** Replaces the file of 0.5.0 in a recovery, which can add no file to a lease device. */
+  /**
+   * Writes a guest's record in the format of 0.5.0, over its existing file. The recovery of a site
+   * needs this, because it runs without a daemon and so cannot add a file to a lease device.
+   */
   static void rewrite(SealedFiles files, GuestRecord next, GuestArchive archive, long serial)
       throws IOException {
     Fields head = RecordFormat.fields(next).put("serial", serial);

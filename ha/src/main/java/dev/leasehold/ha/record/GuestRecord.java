@@ -373,7 +373,9 @@ public record GuestRecord(
     return withRun(end, Optional.empty());
   }
 
-  /** This record after libvirt has halted the guest, or has resumed it. */
+  /**
+   * Returns this record with the cause for which libvirt has paused the guest; empty if it runs.
+   */
   public GuestRecord halted(Optional<Halt> cause) {
     return withRun(run.end(), cause);
   }

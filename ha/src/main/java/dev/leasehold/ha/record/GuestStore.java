@@ -282,7 +282,8 @@ public final class GuestStore implements GuestRecords {
     serials.forgetGuests();
     for (String name : directory.names(RecordName.PREFIX)) {
       if (RecordName.of(name).filter(it -> it.role() == Role.SEEN).isPresent()) {
-        // An empty mark does not count. Without a daemon, no file can be removed from a device.
+        // Readers ignore an empty "-seen" file. It is emptied instead of removed, because a removal
+        // from a lease device needs a running daemon, and none runs during a recovery.
         directory.replace(name, new byte[0]);
       }
     }

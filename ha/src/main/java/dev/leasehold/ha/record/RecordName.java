@@ -41,7 +41,7 @@ record RecordName(UUID guest, long epoch, String id, Role role) {
     }
   }
 
-  /** Returns the name of the file that has a version of a guest's record. */
+  /** Returns the name of the file in which the given version of a guest's record is stored. */
   static RecordName ofRecord(UUID guest, RecordVersion version) {
     return new RecordName(guest, version.epoch(), version.id(), Role.RECORD);
   }

@@ -202,7 +202,10 @@ final class RecordReader {
     }
   }
 
-  /** Reads the archive of the winner only, so that a damaged archive of a loser does no harm. */
+  /**
+   * Returns the newest record among a guest's files; empty if a listed file has been removed. Only
+   * the archive of that record is read, so a damaged archive in an older file does no harm.
+   */
   private static Optional<Newest> newestOf(
       SealedFiles files,
       List<RecordName> candidates,

@@ -41,7 +41,10 @@ final class RecordWriter {
   /** The file of each guest that this process may write again. It is taken out during a write. */
   private final Map<UUID, RecordName> ownFiles = new ConcurrentHashMap<>();
 
-  /** The last record of a process whose write has failed, and may still land. */
+  /**
+   * For each guest, the record of its run whose write is under way, or has failed and may still
+   * land.
+   */
   private final Map<UUID, Pending> pending = new ConcurrentHashMap<>();
 
   private record Pending(GuestRecord record, RecordVersion version) {}
@@ -83,13 +86,16 @@ final class RecordWriter {
       long epoch = Math.max(read.seen().epoch(), highestEpoch(files, read, replaced));
       RecordName own = ownFiles.get(next.uuid());
       if (read.newest().isEmpty() && own != null && read.names().all().contains(own)) {
-        // What cannot be removed must not make each further attempt add a file.
+        // The guest's record is still refused although this process has written one, so a forged or
+        // damaged file is left. Removing it first makes a retry fail before it adds another file.
         removeAll(replaced.stream().filter(it -> it.role() != Role.WITHDRAWAL).toList());
         removeFormer(read, next.uuid());
       }
       RecordVersion first =
           RecordVersion.first(epoch + 1, RecordVersion.rankOf(next, read.record()), next, newId());
-      // A retry outranks the failed write within its epoch. A higher epoch could hide a later run.
+      // A write that has failed may still land, so its retry gets a higher version. The retry stays
+      // in
+      // the same epoch, because a higher epoch could hide the record of the guest's next run.
       Pending failed = pending.get(next.uuid());
       version =
           failed == null || failed.version().epoch() < first.epoch()
@@ -103,7 +109,10 @@ final class RecordWriter {
     removeAll(replaced);
   }
 
-  /** Returns the version of a failed write about the same process, which a record must outrank. */
+  /**
+   * Returns the version of a failed write about the same QEMU process as {@code next}. That write
+   * may still land, so {@code next} needs a higher version.
+   */
   private RecordVersion pendingOf(GuestRecord next) {
     return Optional.ofNullable(pending.get(next.uuid()))
         .filter(it -> it.record().isOf(next.run().machine(), next.run().id()))
@@ -111,7 +120,11 @@ final class RecordWriter {
         .orElse(RecordVersion.NONE);
   }
 
-  /** Returns the version of a record that is derived from the newest one, and takes its file. */
+  /**
+   * Returns the version for a record that is derived from the newest one. The version names this
+   * writer's file of that epoch if there is one, which leaves {@code ownFiles} until the write has
+   * succeeded.
+   */
   private RecordVersion versionAfter(Newest newest, GuestRecord next) {
     RecordVersion stored = newest.isFormer() ? converted(newest) : newest.version();
     RecordVersion base = Collections.max(List.of(stored, pendingOf(next)));
@@ -185,7 +198,10 @@ final class RecordWriter {
     }
   }
 
-  /** A {@link FormerRecord} has no epoch. Its copy begins one, with a rank below any run's. */
+  /**
+   * Returns the version that a record of 0.5.0 gets in the present format. It begins a new epoch
+   * with the rank 0, so that a new run with the same epoch wins.
+   */
   private RecordVersion converted(Newest former) {
     return RecordVersion.first(former.version().epoch() + 1, 0, former.record(), newId());
   }

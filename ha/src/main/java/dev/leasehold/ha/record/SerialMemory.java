@@ -27,8 +27,9 @@ final class SerialMemory {
   private static final RecordKind KIND = new RecordKind("serial", 1);
 
   /**
-   * Only the thief of a key can write so high an epoch, to use all numbers up. A note of it is void
-   * once this host has none of the keys under which the note was made.
+   * No guest reaches this epoch by its runs, but the thief of a cluster key could write it to use
+   * all epochs up. This host forgets such an epoch once all keys that it had then have been
+   * replaced.
    */
   private static final long SUSPECT_EPOCH = 1L << 40;
 
