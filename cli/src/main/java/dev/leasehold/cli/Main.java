@@ -19,6 +19,8 @@ import dev.leasehold.cli.libvirt.GuestsCommand;
 import dev.leasehold.cli.libvirt.HaCommand;
 import dev.leasehold.cli.libvirt.HomeCommand;
 import dev.leasehold.cli.libvirt.MigrateCommand;
+import dev.leasehold.cli.libvirt.StartCommand;
+import dev.leasehold.cli.libvirt.StopCommand;
 import dev.leasehold.cli.local.EventsCommand;
 import dev.leasehold.cli.local.TestNotifyCommand;
 import dev.leasehold.cli.setup.SetupCommand;
@@ -74,7 +76,14 @@ public final class Main {
   /** The commands by the headings under which help lists them, in its order. */
   private static SequencedMap<String, List<Subcommand>> groups() {
     SequencedMap<String, List<Subcommand>> groups = new LinkedHashMap<>();
-    groups.put("Guests", List.of(new GuestsCommand(), new HaCommand(), new WhyCommand()));
+    groups.put(
+        "Guests",
+        List.of(
+            new GuestsCommand(),
+            new StartCommand(),
+            new StopCommand(),
+            new HaCommand(),
+            new WhyCommand()));
     groups.put(
         "Monitoring",
         List.of(

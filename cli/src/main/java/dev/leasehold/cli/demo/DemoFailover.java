@@ -67,6 +67,7 @@ final class DemoFailover implements Ports.DaemonPort {
                 libvirt,
                 libvirt,
                 libvirt,
+                Optional.empty(),
                 this));
   }
 

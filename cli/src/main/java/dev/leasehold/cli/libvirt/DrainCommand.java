@@ -4,21 +4,24 @@ package dev.leasehold.cli.libvirt;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.ha.maintenance.Convergence;
-import dev.leasehold.ha.maintenance.Drain;
+import dev.leasehold.ha.control.Convergence;
 import dev.leasehold.ha.placement.Homes;
 import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.Request;
+import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -32,15 +35,15 @@ import picocli.CommandLine.Parameters;
         other, and chooses those hosts as a failover does. A guest that cannot move is
         named, and keeps running here. libvirt reaches the other hosts by migrate_uri
         in leasehold.conf, which must work without a password. The dry run tries that
-        in both directions. With HOST, the drain runs on that host, by ssh. Needs root.
+        in both directions. With HOST, that host is drained. Needs root.
 
         From then on, and over reboots, no failover and no drain brings a guest to
         this host, until you run "leasehold drain --end". That command offers to bring
         the guests back.
 
-        Ctrl-C aborts the migration that is under way, and that guest keeps running
-        here. The exit code is 0 if no guest runs on this host any more.
-
+        The daemon does the work, and continues if this command is killed. Ctrl-C
+        and --end abort the migration that is under way, and that guest keeps running.
+        The exit code is 0 if all guests have arrived, and none runs here any more.
         """
             + Convergence.RULE,
     footer =
@@ -56,15 +59,7 @@ public final class DrainCommand extends Subcommand {
   /** How long the end of a drain waits for its host, before it tries to bring the guests back. */
   private static final Duration RETURN = Duration.ofMinutes(5);
 
-  @Option(
-      names = "--dry-run",
-      description = "Show what would happen to each guest, and change nothing.")
-  boolean dryRun;
-
-  @Option(
-      names = "--cold",
-      description = "Shut down each guest that cannot migrate, and start it on another host.")
-  boolean cold;
+  @Mixin MoveOptions options = new MoveOptions();
 
   @Option(
       names = "--to",
@@ -89,50 +84,73 @@ public final class DrainCommand extends Subcommand {
   @Override
   public int run(Terminal terminal) throws Failure {
 
-    if (ends && (dryRun || target.isPresent())) {
+    if (ends && (options.dryRun || target.isPresent())) {
       throw new UsageException("--end takes neither --dry-run nor --to");
     }
     if (!ends && bringBack) {
       throw new UsageException("--bring-back needs --end");
     }
-    return DrainSite.run(terminal, host -> ends ? end(host, terminal) : begin(host, terminal));
+    return Requester.run(terminal, host -> ends ? end(host, terminal) : begin(host, terminal));
   }
 
-  private int begin(DrainSite host, Terminal terminal) throws IOException, Failure {
-    if (named.isPresent() && !named.get().equalsIgnoreCase(host.machine().name())) {
-      return host.forward(named.get(), "send its guests itself", forwardedArguments());
-    }
+  private int begin(Requester host, Terminal terminal) throws IOException, Failure {
+    String name = named.orElse(host.machine().name());
     if (host.store().isEmpty() && target.isEmpty()) {
       throw new UsageException(
           "HA is not set up, so Leasehold does not know which host can take which guest\n"
               + "Name the host that is to get the guests: leasehold drain --to HOST");
     }
-    if (target.filter(host.machine().name()::equalsIgnoreCase).isPresent()) {
-      throw new UsageException("--to names this host; name another one");
+    if (target.filter(name::equalsIgnoreCase).isPresent()) {
+      throw new UsageException("--to names the host that is drained; name another one");
     }
-    host.tryWayBackToo();
-    Drain drain = host.prepare(target, cold);
+    Requester.Host source = host.daemonOf(name);
     if (host.announceLongPause()
-        && !dryRun
+        && !options.dryRun
         && mayAsk()
         && !agrees(terminal, "Drain this host now?")) {
       host.printLine("Nothing was changed.");
       return ExitCode.NO.number();
     }
-    return dryRun ? dryRun(host, drain) : host.exclusively(_ -> drain(host, drain));
+    if (!options.dryRun && host.store().isPresent()) {
+      requireTarget(host, source);
+      adoptHomeless(host, source);
+      mark(host, source.addressee().machine(), true);
+      host.printLine(
+          "Host %s is drained: it takes no guests until you run \"leasehold drain%s --end\"."
+              .formatted(source.name(), host.isHere(name) ? "" : " " + source.name()));
+    }
+    // The question above may have taken long, so the daemon is addressed anew.
+    return host.ask(
+        host.daemonOf(name), Request.Kind.DRAIN, Request.ALL_GUESTS, target, options.flags());
   }
 
-  /** Returns the arguments for the drain on another host, which drains itself. */
-  private List<String> forwardedArguments() {
-    List<String> arguments = new ArrayList<>(List.of("drain"));
-    if (dryRun) {
-      arguments.add("--dry-run");
+  /**
+   * Refuses a mistyped target before anything is changed. The cluster's records cannot tell,
+   * because the user may name a host that has no HA.
+   */
+  private void requireTarget(Requester host, Requester.Host source) throws IOException, Failure {
+    if (target.isEmpty() || host.store().orElseThrow().offerOf(target.get()).isPresent()) {
+      return;
     }
-    if (cold) {
-      arguments.add("--cold");
+    Request trial =
+        new Request(
+            UUID.randomUUID(),
+            host.daemonOf(source.name()).addressee(),
+            Request.Kind.MOVE,
+            Request.ALL_GUESTS,
+            target,
+            Set.of(Request.Flag.DRY_RUN));
+    List<RequestOutcome> faults =
+        host.follow(source, trial, _ -> {}).outcomes().stream()
+            .filter(it -> it.code() == RequestOutcome.Code.CONNECTION_FAILS)
+            .toList();
+    if (!faults.isEmpty()) {
+      faults.forEach(host::print);
+      throw new Failure(
+          ExitCode.NO,
+          "the connection to host %s fails, so nothing was changed"
+              .formatted(Printable.line(target.get())));
     }
-    target.ifPresent(it -> arguments.addAll(List.of("--to", it)));
-    return arguments;
   }
 
   /** Whether a person would see a question. A job or a unit of systemd must not wait for one. */
@@ -144,79 +162,26 @@ public final class DrainCommand extends Subcommand {
     return terminal.ask(question + " [y/N] ").orElse("").strip().matches("(?i)y|yes");
   }
 
-  private static int dryRun(DrainSite host, Drain drain) throws IOException {
-    String name = host.machine().name();
-    List<String> staying = drain.dryRun();
-    if (staying.size() < host.guests().size()) {
-      host.printLine(Convergence.RULE.strip().replace('\n', ' '));
-    }
-    host.printLine(
-        staying.isEmpty()
-            ? "Host %s would be empty, unless libvirt refuses a migration. Nothing was changed."
-                .formatted(name)
-            : "Host %s would keep %s. Nothing was changed."
-                .formatted(name, String.join(", ", staying)));
-    return host.exitCode(staying);
-  }
-
-  private static int drain(DrainSite host, Drain drain) throws IOException {
-    String name = host.machine().name();
-    if (host.store().isPresent()) {
-      adoptHomeless(host);
-      mark(host, host.machine().id(), true);
-      host.printLine(
-          "Host %s is drained: it takes no guests until you run \"leasehold drain%s --end\"."
-              .formatted(name, Forwarding.isForwarded() ? " " + name : ""));
-    }
-    List<UUID> recorded =
-        host.store().isPresent()
-            ? host.store().get().records().stream().map(GuestRecord::uuid).toList()
-            : List.of();
-    List<String> waysBack = new ArrayList<>();
-    List<String> staying =
-        host.execute(
-            drain,
-            (guest, to) -> {
-              if (!recorded.contains(guest.uuid())) {
-                waysBack.add(
-                    "Guest %s has no record, and so no home. To bring it back, run on %s: leasehold migrate %s %s"
-                        .formatted(
-                            guest.name(), to, ShellWord.of(guest.name()), ShellWord.of(name)));
-              }
-            });
-    waysBack.forEach(host::printLine);
-    host.printLine(
-        staying.isEmpty()
-            ? "Host %s is empty.".formatted(name)
-            : "Host %s is NOT empty: it still has %s.".formatted(name, String.join(", ", staying)));
-    return host.exitCode(staying);
-  }
-
-  /** Makes this host the home of its guests whose home was retired, so that they come back. */
-  private static void adoptHomeless(DrainSite host) throws IOException {
+  /** Makes a host the home of its guests whose home was retired, so that they come back. */
+  private static void adoptHomeless(Requester host, Requester.Host source) throws IOException {
     Homes homes = host.homes().orElseThrow();
     for (GuestRecord guest : homes.facts().running()) {
-      if (guest.run().machine().equals(host.machine().id()) && homes.of(guest).isEmpty()) {
-        HomeCommand.assign(host, guest, host.machine().name());
+      if (guest.run().machine().equals(source.addressee().machine()) && homes.of(guest).isEmpty()) {
+        HomeCommand.assign(host, guest, source.name());
       }
     }
   }
 
   /** Records for the other hosts whether a machine is drained. */
-  private static void mark(DrainSite host, String machine, boolean isDrained) throws IOException {
+  private static void mark(Requester host, String machine, boolean isDrained) throws IOException {
     host.store().orElseThrow().change(machine, it -> it.withDrained(isDrained));
     host.awaitEffect();
   }
 
-  private int end(DrainSite host, Terminal terminal) throws IOException, Failure {
+  private int end(Requester host, Terminal terminal) throws IOException, Failure {
     String name = named.orElse(host.machine().name());
     if (host.store().isPresent()) {
-      int _ =
-          host.exclusively(
-              _ -> {
-                mark(host, host.machineOf(name), false);
-                return ExitCode.OK.number();
-              });
+      mark(host, host.machineOf(name), false);
       host.printLine("Host %s takes guests again.".formatted(name));
     } else {
       host.printLine(
@@ -227,20 +192,20 @@ public final class DrainCommand extends Subcommand {
       return ExitCode.OK.number();
     }
     awaitReturn(host, name);
-    return HomeCommand.send(away, new Relocation(host, cold, false), terminal);
+    return HomeCommand.send(away, new Relocation(host, options.flags()), terminal);
   }
 
   /** Gives a host that has just booted the time to join the cluster. */
-  private static void awaitReturn(DrainSite host, String name) {
+  private static void awaitReturn(Requester host, String name) {
     long end = HostPorts.clock().bootNanos() + RETURN.toNanos();
     while (!takesGuests(host, name) && HostPorts.clock().bootNanos() < end) {
       host.pause("host %s to be ready, for at most %d minutes".formatted(name, RETURN.toMinutes()));
     }
   }
 
-  private static boolean takesGuests(DrainSite host, String name) {
+  private static boolean takesGuests(Requester host, String name) {
     try {
-      return host.facts().orElseThrow().liveOffers().stream()
+      return host.facts().liveOffers().stream()
           .anyMatch(it -> it.host().equalsIgnoreCase(name) && it.obstacle().isEmpty());
     } catch (IOException e) {
       return false; // This host may be the one that has yet to join.
@@ -248,7 +213,7 @@ public final class DrainCommand extends Subcommand {
   }
 
   private static boolean wantsBack(
-      List<GuestRecord> away, String name, DrainSite host, Terminal terminal) {
+      List<GuestRecord> away, String name, Requester host, Terminal terminal) {
     host.printLine(
         "Away from %s: %s."
             .formatted(

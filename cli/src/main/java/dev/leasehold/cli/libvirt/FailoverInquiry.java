@@ -19,7 +19,7 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.host.GuestFiles;
-import dev.leasehold.ha.maintenance.HostConnections;
+import dev.leasehold.ha.host.HostConnections;
 import dev.leasehold.ha.placement.FailoverCheck;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.Placement;
@@ -82,7 +82,7 @@ public final class FailoverInquiry {
    * Whether a host is alive according to the daemon's report. A generation that the daemon has not
    * seen yet has only just joined, and counts as alive.
    */
-  private static boolean isAlive(Member host, DaemonReport daemon, LeaseholdConfig config) {
+  static boolean isAlive(Member host, DaemonReport daemon, LeaseholdConfig config) {
     Member me = daemon.here().orElseThrow().member();
     if (host.hostId() == me.hostId()) {
       return host.equals(me);

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -44,13 +45,7 @@ import picocli.CommandLine.Parameters;
         """)
 public final class HomeCommand extends Subcommand {
 
-  @Option(names = "--dry-run", description = "Show what would happen, and change nothing.")
-  boolean dryRun;
-
-  @Option(
-      names = "--cold",
-      description = "Shut down each guest that cannot migrate, and start it at its home.")
-  boolean cold;
+  @Mixin MoveOptions options = new MoveOptions();
 
   @Option(
       names = "--host",
@@ -69,23 +64,24 @@ public final class HomeCommand extends Subcommand {
 
   @Override
   public int run(Terminal terminal) throws Failure {
-    if (newHome.isPresent() && (names.isEmpty() || dryRun || cold || onlyHome.isPresent())) {
+    if (newHome.isPresent()
+        && (names.isEmpty() || !options.flags().isEmpty() || onlyHome.isPresent())) {
       throw new UsageException("--set needs a GUEST, and takes no other option");
     }
     if (onlyHome.isPresent() && !names.isEmpty()) {
       throw new UsageException("give either GUEST or --host");
     }
-    return DrainSite.run(terminal, host -> execute(host, terminal));
+    return Requester.run(terminal, host -> execute(host, terminal));
   }
 
-  private int execute(DrainSite host, Terminal terminal) throws IOException, Failure {
+  private int execute(Requester host, Terminal terminal) throws IOException, Failure {
     if (host.store().isEmpty()) {
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
           "HA is not set up, so guests have no homes\n"
               + "Run this on a guest's host: leasehold migrate GUEST HOST");
     }
-    Homes homes = new Homes(host.facts().orElseThrow());
+    Homes homes = new Homes(host.facts());
     List<GuestRecord> guests = new ArrayList<>();
     for (String name : names) {
       guests.add(host.recordCalled(name).orElseThrow(() -> withoutRecord(name)));
@@ -105,7 +101,7 @@ public final class HomeCommand extends Subcommand {
     if (guests.isEmpty()) {
       host.printLine("No guest is away from %s.".formatted(onlyHome.orElse("home")));
     }
-    return send(guests, new Relocation(host, cold, dryRun), terminal);
+    return send(guests, new Relocation(host, options.flags()), terminal);
   }
 
   private static Failure withoutRecord(String guest) {
@@ -127,7 +123,7 @@ public final class HomeCommand extends Subcommand {
   }
 
   /** Writes a home into a guest's policy. */
-  static void assign(DrainSite host, GuestRecord guest, String home) throws IOException {
+  static void assign(Requester host, GuestRecord guest, String home) throws IOException {
     Home.Assignment assignment = new Home.Assignment(home, UUID.randomUUID());
     host.store().orElseThrow().change(guest.uuid().toString(), it -> it.withHome(assignment));
     host.printLine("The home of guest %s is now %s.".formatted(guest.guest().name(), home));
@@ -136,7 +132,7 @@ public final class HomeCommand extends Subcommand {
   /** Sends guests home one after the other, and returns the command's exit code. */
   static int send(List<GuestRecord> guests, Relocation relocation, Terminal terminal)
       throws IOException {
-    DrainSite host = relocation.host();
+    Requester host = relocation.host();
     List<String> staying = new ArrayList<>();
     for (GuestRecord guest : guests) {
       boolean isHome = false;
@@ -155,7 +151,7 @@ public final class HomeCommand extends Subcommand {
         host.printLine("Not at home: %s.".formatted(String.join(", ", staying)));
       }
     }
-    return host.exitCode(staying);
+    return host.exitCode(staying.isEmpty());
   }
 
   /**
@@ -163,8 +159,8 @@ public final class HomeCommand extends Subcommand {
    * because earlier moves took time.
    */
   private static boolean sendOne(UUID uuid, Relocation relocation) throws IOException, Failure {
-    DrainSite host = relocation.host();
-    FailoverFacts facts = host.facts().orElseThrow();
+    Requester host = relocation.host();
+    FailoverFacts facts = host.facts();
     Homes homes = new Homes(facts);
     GuestRecord guest =
         facts.records().stream()

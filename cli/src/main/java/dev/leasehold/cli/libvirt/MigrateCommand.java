@@ -4,9 +4,13 @@ package dev.leasehold.cli.libvirt;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
-import dev.leasehold.ha.maintenance.Convergence;
+import dev.leasehold.ha.control.Convergence;
+import dev.leasehold.ha.record.Request;
+import java.io.IOException;
 import java.util.Optional;
+import java.util.Set;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -23,10 +27,8 @@ import picocli.CommandLine.Parameters;
         Without HOST, a guest of this host goes to the best other host, and any other
         guest comes here.
 
-        A running guest is sent by its own host, and a stopped guest is fetched by its
-        new host. If that is not this host, the command runs there by ssh, as
-        migrate_uri in leasehold.conf says. Ctrl-C aborts the migration.
-
+        The daemons do the work, and continue if this command is killed. Ctrl-C and
+        --cancel abort the migration.
         """
             + Convergence.RULE,
     footer =
@@ -36,13 +38,12 @@ import picocli.CommandLine.Parameters;
         """)
 public final class MigrateCommand extends Subcommand {
 
-  @Option(names = "--dry-run", description = "Show what would happen, and change nothing.")
-  boolean dryRun;
+  @Mixin MoveOptions options = new MoveOptions();
 
   @Option(
-      names = "--cold",
-      description = "If the guest cannot migrate, shut it down and start it on the other host.")
-  boolean cold;
+      names = "--cancel",
+      description = "Cancel the move of this guest, and a drain that it is part of.")
+  boolean cancels;
 
   @Parameters(index = "0", paramLabel = "GUEST")
   String guest = "";
@@ -52,6 +53,12 @@ public final class MigrateCommand extends Subcommand {
 
   @Override
   public int run(Terminal terminal) throws Failure {
-    return DrainSite.run(terminal, host -> new Relocation(host, cold, dryRun).move(guest, target));
+    return Requester.run(
+        terminal,
+        host -> cancels ? cancel(host) : new Relocation(host, options.flags()).move(guest, target));
+  }
+
+  private int cancel(Requester host) throws IOException, Failure {
+    return host.askItsHost(guest, Request.Kind.CANCEL, Set.of());
   }
 }

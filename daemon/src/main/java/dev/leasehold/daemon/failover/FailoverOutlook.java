@@ -11,8 +11,6 @@ import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.ha.control.ClusterSnapshot;
-import dev.leasehold.ha.host.Destination;
-import dev.leasehold.ha.host.DrainArrivals;
 import dev.leasehold.ha.host.GuestChecker;
 import dev.leasehold.ha.host.LocalCheck;
 import dev.leasehold.ha.host.OldDefinitions;
@@ -20,7 +18,6 @@ import dev.leasehold.ha.host.SystemDisk;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.FailoverWarnings;
 import dev.leasehold.ha.record.FailoverObstacle;
-import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.ha.record.Policy;
@@ -54,7 +51,6 @@ final class FailoverOutlook {
   private final String machine;
   private final LocalCheck local;
   private final GuestChecker checker;
-  private final DrainArrivals arrivals;
   private final FailoverWarnings warnings = new FailoverWarnings();
   private long forecastDue;
   private long expiryDue;
@@ -86,15 +82,6 @@ final class FailoverOutlook {
     this.machine = machine;
     this.local = new LocalCheck(config, store, watch, machine, libvirt, context.clock()::bootNanos);
     this.checker = new GuestChecker(local);
-    this.arrivals =
-        new DrainArrivals(
-            machine,
-            guest -> {
-              Destination.activateVolumes(guest);
-              new OldDefinitions(libvirt, context.environment().stateDirectory())
-                  .putNamesakeAside(guest, store, context.clock().wallTime())
-                  .ifPresent(context.log()::info);
-            });
     this.forecastDue = context.clock().bootNanos();
     this.expiryDue = forecastDue;
     this.diskCheckDue = forecastDue;
@@ -151,17 +138,13 @@ final class FailoverOutlook {
         || cluster.get().keys().isEmpty()
         || !watch.member().equals(Optional.of(cluster.get().hosts().me()))) {
       // A host that has just joined has no snapshot before it has read the other hosts' heartbeats.
-      check(store.records(), store.policies());
+      verdicts = checker.round(store.records());
       return;
     }
-    check(cluster.get().facts().records(), cluster.get().facts().policies());
+    verdicts = checker.round(cluster.get().facts().records());
     if (cluster.get().readAt() - forecastDue >= 0) {
       forecast(cluster.get());
     }
-  }
-
-  private void check(List<GuestRecord> records, Map<String, Policy> current) throws IOException {
-    verdicts = checker.round(records).withActivations(arrivals.answer(current.values(), records));
   }
 
   private void forecast(ClusterSnapshot cluster) throws IOException {

@@ -5,6 +5,7 @@ import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
@@ -34,12 +35,14 @@ import dev.leasehold.ha.host.DefinitionFiles;
 import dev.leasehold.ha.host.GuestStarter;
 import dev.leasehold.ha.host.HostFitness;
 import dev.leasehold.ha.host.HostOffers;
+import dev.leasehold.ha.host.LibvirtMoves;
 import dev.leasehold.ha.host.LocalGuests;
 import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.HostLoad;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.Requests;
 import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.check.LockSocket;
@@ -221,6 +224,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
                 state,
                 cluster.log(),
                 () -> closed),
+            Optional.of(requesting(store, machine, state)),
             site);
     GuestScheduler scheduler = new GuestScheduler(ports);
     cluster.countGuestsBy(scheduler::committedMemory);
@@ -281,6 +285,24 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
           }
         },
         scheduler.wakeSignal());
+  }
+
+  /** Jobs are not kept on the system disk, whose failure may be the reason for a drain. */
+  private Ports.Requesting requesting(Optional<GuestStore> store, ThisMachine machine, Path state)
+      throws IOException {
+    // A daemon that runs beside the host's own daemon must leave that daemon's jobs alone.
+    Path directory =
+        context.environment().privileged() && Files.isDirectory(LastStart.directory())
+            ? LibvirtMoves.usualDirectory()
+            : context.environment().runDirectory().resolve("leasehold.requests");
+    Files.setPosixFilePermissions(
+        Files.createDirectories(directory), PosixFilePermissions.fromString("rwx------"));
+    Records local = LibvirtMoves.recordsIn(directory);
+    return new Ports.Requesting(
+        store.map(GuestStore::requests).orElseGet(() -> Requests.local(local)),
+        local,
+        new LibvirtMoves(
+            config, machine.name(), state, directory, store, context.clock(), context.log()::info));
   }
 
   /** The notes may quote the definitions of guests, so only root may enter their directories. */
@@ -511,7 +533,12 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   public Optional<String> restartObstacle() {
     return controllers
         .flatMap(it -> it.scheduler().guestInFailover())
-        .map(guest -> "the failover of guest " + guest + " is not over");
+        .map(guest -> "the failover of guest " + guest + " is not over")
+        .or(
+            () ->
+                controllers
+                    .filter(it -> it.scheduler().hasJobs())
+                    .map(_ -> "a guest is being moved, started or stopped"));
   }
 
   @Override

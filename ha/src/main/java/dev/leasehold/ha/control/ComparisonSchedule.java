@@ -42,10 +42,17 @@ final class ComparisonSchedule {
   sealed interface LocalState {}
 
   record WithProcess(
-      GuestProcess process, List<RecordedLease> leases, boolean hasWatchdog, Optional<Halt> halt)
+      GuestProcess process,
+      List<RecordedLease> leases,
+      boolean hasWatchdog,
+      Optional<Halt> halt,
+      Optional<Departure> departure)
       implements LocalState {}
 
-  record WithoutProcess(Optional<GuestNote.Ending> ending, Optional<MembershipView> hosts)
+  record WithoutProcess(
+      Optional<GuestNote.Ending> ending,
+      Optional<MembershipView> hosts,
+      Optional<Departure> departure)
       implements LocalState {}
 
   ComparisonSchedule(long now) {

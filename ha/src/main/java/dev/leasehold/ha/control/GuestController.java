@@ -145,6 +145,14 @@ final class GuestController {
     return gate;
   }
 
+  GuestLedger ledger() {
+    return ledger;
+  }
+
+  Starter starter() {
+    return starter;
+  }
+
   LeftoverRemoval leftover() {
     return leftover;
   }
@@ -559,9 +567,10 @@ final class GuestController {
                 now.process().get(),
                 now.leases(),
                 ports.daemon().hasWatchdog(),
-                runs.haltOf(now.process().get().guest()))
+                runs.haltOf(now.process().get().guest()),
+                ledger.departure())
             : new ComparisonSchedule.WithoutProcess(
-                note().ending(), snapshot.map(ClusterSnapshot::hosts));
+                note().ending(), snapshot.map(ClusterSnapshot::hosts), ledger.departure());
     return Optional.of(new Inputs(local, record(), definitions, cluster.settingsOf(uuid)));
   }
 

@@ -8,12 +8,14 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.RunId;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -39,6 +41,7 @@ final class GuestLedger {
   private Optional<Long> readAt = Optional.empty();
   private GuestNote note;
   private GuestNote storedNote;
+  private Optional<Map.Entry<Move, Departure>> departure = Optional.empty();
 
   /**
    * @param changed is run after each change of the record or the note, and must not block
@@ -200,6 +203,34 @@ final class GuestLedger {
           .ifPresent(writers::add);
     }
     return writers.stream().max(Comparator.comparing(LastWriter::since));
+  }
+
+  // ---- a move ----
+
+  /** Returns what a move needs in the record of a process. */
+  synchronized Optional<Departure> departure(RunId process) {
+    return departure().filter(it -> it.run().matches(process));
+  }
+
+  synchronized Optional<Departure> departure() {
+    return departure.map(Map.Entry::getValue);
+  }
+
+  /** Notes what a move needs, unless that move has been given up. */
+  void beginDeparture(Move move, Departure next) {
+    synchronized (this) {
+      if (move.phase() != Operation.Phase.ENDED) {
+        departure = Optional.of(Map.entry(move, next));
+      }
+    }
+    changed.run();
+  }
+
+  void endDeparture(Move move) {
+    synchronized (this) {
+      departure = departure.filter(it -> !it.getKey().equals(move));
+    }
+    changed.run();
   }
 
   // ---- the note ----

@@ -290,12 +290,7 @@ final class GuestMachine {
             || liveness == Liveness.FENCED
             || liveness == Liveness.LEFT
             || record.isUnderHostId(view.host().settings().machine(), cluster().hosts().me()))
-        && cluster()
-            .facts()
-            .policyOf(record)
-            .handOver()
-            .filter(it -> it.isOf(record) && view.host().now().isBefore(it.until()))
-            .isPresent();
+        && record.destination().isPresent();
   }
 
   /** The guest has a process on a host that renews its lease, or is only late with that. */

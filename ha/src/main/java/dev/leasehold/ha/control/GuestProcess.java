@@ -134,8 +134,10 @@ public interface GuestProcess {
    * state stays in it unless a file of this host replaces it.
    *
    * @param withFirmware whether this host's files have the guest's firmware state
+   * @param parking the id under which the list of snapshots is to be {@link GuestArchive#PARKED}
    */
-  Packed pack(GuestArchive recorded, boolean withFirmware) throws IOException;
+  Packed pack(GuestArchive recorded, boolean withFirmware, Optional<String> parking)
+      throws IOException;
 
   /**
    * Returns what {@link GuestStarts#startAfterOutage} needs to know of the guest's images. Does not

@@ -56,11 +56,12 @@ public final class GuestScheduler {
   private final Tasks.Signal wakeSignal;
   private final Map<UUID, GuestController> controllers = new ConcurrentHashMap<>();
   private final StartQueue queue;
+  private final RequestDesk desk;
 
   /** What the engine has reported, for the next round. */
   private final Queue<Runnable> news = new ConcurrentLinkedQueue<>();
 
-  /** When libvirt last asked about each guest. Its controller must outlast that call. */
+  /** When libvirt or a request last asked about each guest. Its controller must outlast that. */
   private final Map<UUID, Long> askedAt = new ConcurrentHashMap<>();
 
   private volatile boolean isRetired;
@@ -141,6 +142,9 @@ public final class GuestScheduler {
         .notes()
         .readAll(ports::warn)
         .forEach((guest, note) -> controllers.put(guest, new GuestController(guest, note, shared)));
+    this.desk =
+        new RequestDesk(ports, cluster, this::askedController, this::processes, () -> isRetired);
+    desk.restore();
     if (!ports.notes().areAutostartsListed()) {
       ports
           .definitions()
@@ -159,6 +163,17 @@ public final class GuestScheduler {
         guest, _ -> new GuestController(guest, GuestNote.NONE, shared));
   }
 
+  private GuestController askedController(UUID guest) {
+    askedAt.put(guest, ports.nanos());
+    return controllerOf(guest);
+  }
+
+  /** Lists the processes as they are now, and tells their controllers of any change. */
+  private synchronized List<GuestProcess> processes() {
+    observeProcesses();
+    return processes;
+  }
+
   private GuestView.Host host() {
     return new GuestView.Host(
         ports.settings(),
@@ -175,18 +190,37 @@ public final class GuestScheduler {
 
   // ---- the two tasks ----
 
-  /** Reads the hosts, the records and the policies, if that is due. Blocks on storage. */
+  /**
+   * Reads the hosts, the records, the policies and the requests, if that is due. Blocks on storage.
+   */
   public void readCluster() throws IOException {
-    boolean isUrgent = isAnyWaiting;
+    boolean isUrgent = isAnyWaiting || desk.isBusy();
     if (isReadWanted) {
       isReadWanted = false;
       isUrgent = true;
     }
-    if ((ports.records().isPresent() || isAnyWaiting) && cluster.read(isUrgent)) {
+    boolean hasHa = ports.records().isPresent();
+    if (!hasHa) {
+      desk.serve(true);
+    }
+    boolean hasRead = (hasHa || isAnyWaiting) && cluster.read(isUrgent);
+    if (hasRead) {
       wakeSignal.raise();
-      if (ports.records().isPresent()) {
-        tidy();
-      }
+    }
+    if (hasHa && cluster.last().filter(it -> !it.keys().isEmpty()).isPresent()) {
+      serveRequests(hasRead);
+    }
+    if (hasHa && hasRead) {
+      tidy();
+    }
+  }
+
+  private void serveRequests(boolean mayHaveNews) {
+    try {
+      desk.serve(mayHaveNews);
+    } catch (IOException e) {
+      // Failover does not depend on this, and the command that waits says that it has no reply.
+      ports.daemon().log(System.Logger.Level.DEBUG, "requests are not served: " + Reason.of(e));
     }
   }
 
@@ -214,6 +248,7 @@ public final class GuestScheduler {
       next.run();
     }
     observeProcesses();
+    desk.supervise();
     cluster.checkAge();
     cluster.last().ifPresent(this::apply);
     Optional<ClusterSnapshot> snapshot = cluster.snapshot();
@@ -344,8 +379,7 @@ public final class GuestScheduler {
 
   /** Returns the gate that checks the start of a process. */
   public StartGate gateOf(Guest guest) {
-    askedAt.put(guest.uuid(), ports.nanos());
-    return controllerOf(guest.uuid()).gate();
+    return askedController(guest.uuid()).gate();
   }
 
   /**
@@ -523,8 +557,13 @@ public final class GuestScheduler {
         .findFirst();
   }
 
-  /** Whether a guest waits for a start, so that the rounds must not pause. */
+  /** Whether a request is being carried out. */
+  public boolean hasJobs() {
+    return desk.isBusy();
+  }
+
+  /** Whether a guest waits for a start or a request is under way, so that no round may pause. */
   public boolean isAnyWaiting() {
-    return isAnyWaiting;
+    return isAnyWaiting || desk.isBusy();
   }
 }

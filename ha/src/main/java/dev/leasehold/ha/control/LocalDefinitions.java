@@ -18,10 +18,7 @@ import java.util.UUID;
 /** The port to what this host has of guests that need not run. Thread-safe. */
 public interface LocalDefinitions {
 
-  /**
-   * Returns a number that grows when a definition, an autostart setting or a request to park
-   * snapshots may have changed.
-   */
+  /** Returns a number that grows when a definition or an autostart setting may have changed. */
   long version();
 
   /**
@@ -103,11 +100,6 @@ public interface LocalDefinitions {
    * touches shared storage.
    */
   default boolean lacksStorage(String name) {
-    return false;
-  }
-
-  /** Whether a command wants the guest's snapshots to stay {@link GuestArchive#PARKED}. */
-  default boolean isParkingRequested(UUID guest) {
     return false;
   }
 

@@ -3,11 +3,13 @@ package dev.leasehold.ha.control;
 
 import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.cluster.state.Records;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecords;
+import dev.leasehold.ha.record.Requests;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
 import dev.leasehold.storage.Reason;
@@ -24,6 +26,7 @@ import java.util.concurrent.Executor;
  *
  * @param actions runs each action on a task of its own, which may hang in the kernel
  * @param records empty on a host without HA, which only restarts its guests after an outage
+ * @param requests empty if this host takes no requests
  */
 public record Ports(
     Settings settings,
@@ -36,6 +39,7 @@ public record Ports(
     LocalProcesses processes,
     LocalDefinitions definitions,
     GuestStarts starts,
+    Optional<Requesting> requests,
     DaemonPort daemon) {
 
   /**
@@ -79,6 +83,13 @@ public record Ports(
                       it -> it.hostId() == ran.hostId() && it.generation() >= ran.generation()));
     }
   }
+
+  /**
+   * What the {@link RequestDesk} needs.
+   *
+   * @param jobs records on this host that are gone after a boot, and that need no writable disk
+   */
+  public record Requesting(Requests requests, Records jobs, GuestMoves moves) {}
 
   /** The port to the rest of the daemon. Only {@link #claim} may block. Thread-safe. */
   public interface DaemonPort {
@@ -139,6 +150,10 @@ public record Ports(
   /** Returns the records of a host with HA. */
   GuestRecords store() {
     return records.orElseThrow();
+  }
+
+  Requesting requesting() {
+    return requests.orElseThrow();
   }
 
   /** Returns the exclusive leases that a process holds now. */

@@ -48,7 +48,6 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecord.Run;
-import dev.leasehold.ha.record.Policy;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Duration;
 import java.time.Instant;
@@ -70,6 +69,9 @@ import java.util.Optional;
 final class RestartRules {
   /** For this long, a host that may be coming back has the first right to restart its guests. */
   static final Duration OWN_HOST_FIRST = Duration.ofSeconds(60);
+
+  /** For this long, only the destination of a cold move may start its guest. */
+  private static final Duration DESTINATION_FIRST = Duration.ofMinutes(3);
 
   /**
    * How long a host that is a {@linkplain GuestView.Turn#isPoorChoice poor choice} leaves a guest
@@ -378,7 +380,10 @@ final class RestartRules {
               .failingOverAt(Optional.of(host.timeOf(downtime.since() + rebootWait.toNanos())))
               .during(downtime.unblocked().notDueAt(host.nanos())));
     }
-    return isOwn && run.end().isMaintenance()
+    // A guest that its destination has not started comes back to this host.
+    return isOwn
+            && (run.end() == End.HOST_SHUTDOWN
+                || (run.end() == End.DRAINED && destination().isPresent()))
         ? Optional.of(notDue(LEAVES_THIS_HOST))
         : Optional.empty();
   }
@@ -399,19 +404,24 @@ final class RestartRules {
   }
 
   /**
-   * Returns the host to which a cold move is to bring the guest, for as long as that host lives.
+   * Returns the host that has the first right to a guest in a cold move. That is its destination,
+   * and afterwards the host that it was to leave.
    */
   private Optional<String> targetOfDrain(Examination found) {
-    return found
-        .policies()
-        .ofGuest()
-        .handOver()
-        .filter(
-            it ->
-                record.run().end() == End.DRAINED
-                    && it.isOf(record)
-                    && host.now().isBefore(it.until()))
-        .map(Policy.HandOver::target)
+    boolean mayGoBack =
+        record.run().end() == End.DRAINED
+            && liveness().isLive()
+            && !host.isOver(downtime.since(), DESTINATION_FIRST.plus(OWN_HOST_FIRST));
+    return destination().or(() -> Optional.of(record.run().host()).filter(_ -> mayGoBack));
+  }
+
+  /** Returns the destination of a cold move, until that host has died, failed or had its time. */
+  private Optional<String> destination() {
+    boolean hasFailed = record.tried() && record.starter().isEmpty();
+    return record
+        .destination()
+        .filter(_ -> record.run().end() == End.DRAINED && !hasFailed)
+        .filter(_ -> !host.isOver(downtime.since(), DESTINATION_FIRST))
         .filter(
             target ->
                 cluster().facts().liveOffers().stream()

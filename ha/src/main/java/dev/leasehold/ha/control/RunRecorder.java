@@ -60,13 +60,18 @@ final class RunRecorder {
 
   /** The facts about a guest that a safe failover needs. Each change is recorded at once. */
   record Outline(
-      Object ofProcess, List<RecordedLease> leases, boolean hasWatchdog, Optional<Halt> halt) {}
+      Object ofProcess,
+      List<RecordedLease> leases,
+      boolean hasWatchdog,
+      Optional<Halt> halt,
+      Optional<Departure> departure) {}
 
   /** The facts that go into the guest's record besides the {@link Outline}. */
   record Details(Object ofProcess, Optional<ClusterReader.RecordSettings> settings) {}
 
   /** A value that changes whenever the guest's archive may change. */
-  record ArchiveVersion(Object outline, Object details, boolean withFirmware) {}
+  record ArchiveVersion(
+      Object outline, Object details, boolean withFirmware, Optional<String> parking) {}
 
   /** The result of packing the guest's files, without the archive itself. */
   private record Packing(
@@ -153,7 +158,12 @@ final class RunRecorder {
   void follow(GuestProcess process, List<RecordedLease> held) {
     Guest guest = process.guest();
     Outline outline =
-        new Outline(process.outline(), held, ports.daemon().hasWatchdog(), haltOf(guest));
+        new Outline(
+            process.outline(),
+            held,
+            ports.daemon().hasWatchdog(),
+            haltOf(guest),
+            ledger.departure(process.id()));
     Details details = new Details(process.details(), cluster.settingsOf(guest.uuid()));
     long now = ports.nanos();
     Optional<Compared> alike = compared.filter(it -> it.outline().equals(outline));
@@ -277,6 +287,7 @@ final class RunRecorder {
     private final Optional<GuestRecord> own;
     private final List<RecordedLease> leases;
     private final boolean hasAllLeases;
+    private final Optional<Departure> departure;
     private final Instant now = ports.clock().wallTime();
 
     /** Whether nothing was written, because another host has changed the record meanwhile. */
@@ -293,6 +304,7 @@ final class RunRecorder {
       this.me = me;
       this.stored = stored;
       this.newDisk = newDisk;
+      this.departure = ledger.departure(process.id());
       this.before = stored.or(() -> written(guest.pid()));
       this.own =
           before.filter(
@@ -439,7 +451,8 @@ final class RunRecorder {
           false,
           Optional.empty(),
           firmwareVersion(packed),
-          home);
+          home,
+          departure.flatMap(Departure::destination));
     }
 
     /**
@@ -494,7 +507,11 @@ final class RunRecorder {
         throws IOException {
       boolean withFirmware = ownsFirmware();
       ArchiveVersion version =
-          new ArchiveVersion(process.outline(), process.details(), withFirmware);
+          new ArchiveVersion(
+              process.outline(),
+              process.details(),
+              withFirmware,
+              departure.flatMap(Departure::parking));
       Optional<Packing> current =
           packing
               .filter(it -> it.version().equals(version) && it.fault().isEmpty())
@@ -510,7 +527,7 @@ final class RunRecorder {
       long begunAt = ports.nanos();
       Optional<LocalDefinitions.OpenFirmware> opened = Optional.empty();
       try {
-        GuestProcess.Packed files = process.pack(ledger.archive(), withFirmware);
+        GuestProcess.Packed files = process.pack(ledger.archive(), withFirmware, version.parking());
         ledger.noteParking(files.archive());
         Packing next =
             new Packing(

@@ -40,25 +40,29 @@ final class SnapshotReturn {
   }
 
   /**
-   * Gives a parked list back to libvirt, unless a command still wants it parked. Blocks on storage
-   * and on libvirt, but only if a list is parked.
+   * Gives a parked list back to libvirt, unless a move still wants it parked. Blocks on storage and
+   * on libvirt, but only if a list is parked.
    */
   void runIfDue() throws IOException {
     if (!ledger.mayHaveParkedSnapshots()
         || ports.nanos() - notBefore < 0
         || !ports.starts().canCallLibvirt()
-        || ports.definitions().isParkingRequested(ledger.uuid())) {
+        || isParkingWanted()) {
       return;
     }
     Optional<RecordWithArchive> kept = ledger.readKept();
     Optional<String> parking = kept.isPresent() ? kept.get().archive().parking() : Optional.empty();
-    // The request is checked again, because a command may have made it while the record was read.
+    // The request is checked again, because a move may have made it while the record was read.
     if (parking.isPresent()
-        && !ports.definitions().isParkingRequested(ledger.uuid())
+        && !isParkingWanted()
         && isSettledHere(kept.get().record())
         && restore(kept.get())) {
       boolean _ = ledger.exclusively(() -> end(parking));
     }
+  }
+
+  private boolean isParkingWanted() {
+    return ledger.departure().flatMap(Departure::parking).isPresent();
   }
 
   /** Whether the guest runs or is shut off on this host, and is not on its way to another. */

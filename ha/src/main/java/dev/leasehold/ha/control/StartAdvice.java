@@ -59,12 +59,8 @@ public final class StartAdvice {
             .formatted(name);
   }
 
-  /**
-   * Returns how to start a recorded guest on any host. {@code leasehold migrate} brings the newest
-   * definition, and refuses if the guest may still run, or if this host has other disks. On the
-   * guest's last host it does nothing, and only the checks of {@link StartGate} apply.
-   */
+  /** Returns how to start a recorded guest on any host, with the checks of {@link Start}. */
   public static String byFetching(String guest) {
-    return "start it: leasehold migrate %1$s && virsh start %1$s".formatted(ShellWord.of(guest));
+    return "start it: leasehold start " + ShellWord.of(guest);
   }
 }

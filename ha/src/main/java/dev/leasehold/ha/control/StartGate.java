@@ -10,6 +10,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.PathLinks;
+import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.leases.Guest;
@@ -47,6 +48,7 @@ public final class StartGate {
   private final RunRecorder runs;
   private final ClusterReader cluster;
   private final AtomicReference<Optional<String>> refusal = new AtomicReference<>(Optional.empty());
+  private volatile boolean isStartRequested;
 
   StartGate(
       Ports ports,
@@ -81,6 +83,18 @@ public final class StartGate {
       // A person or a failover has taken charge of the guest.
       ledger.change(it -> it.withAutostart(Optional.empty()));
     }
+  }
+
+  /**
+   * Sets whether the guest is being started for a {@link Request}. Nobody sees the errors or the
+   * images of such a start, so its images are checked as in a failover.
+   */
+  void setStartRequested(boolean isRequested) {
+    isStartRequested = isRequested;
+  }
+
+  private boolean checksImages() {
+    return isStartRequested || isUnattended();
   }
 
   /** Whether no person has asked for this start. */
@@ -140,7 +154,7 @@ public final class StartGate {
    * make that file invalid XML, by the name of a backing file. Does not block.
    */
   public void startsUnchecked(Guest guest) throws LeaseFailure {
-    if (isUnattended()) {
+    if (checksImages()) {
       throw noted(
           LeaseFailure.unavailable(
               "libvirt's status file of guest %s cannot be read, so its images cannot be checked%s"
@@ -252,10 +266,10 @@ public final class StartGate {
   private List<PathLinks> checkImages(Guest guest, GuestProcess process, Optional<GuestRecord> last)
       throws LeaseFailure {
     // The start after an outage prescribes the backing files, so libvirt has read no header.
-    if (isUnattended() && controller.inProgress() != Action.START_AFTER_OUTAGE) {
+    if (checksImages() && controller.inProgress() != Action.START_AFTER_OUTAGE) {
       requireKnownBackingFiles(guest, process, last.isPresent());
     }
-    return process.links(isUnattended(), ledger.note().restart().or(() -> last));
+    return process.links(checksImages(), ledger.note().restart().or(() -> last));
   }
 
   private void requireKnownBackingFiles(Guest guest, GuestProcess process, boolean hasRecord)

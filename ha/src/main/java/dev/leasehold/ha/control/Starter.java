@@ -275,7 +275,7 @@ final class Starter {
     String name = lost.guest().name();
     End end = lost.run().end();
     List<String> clauses = new ArrayList<>();
-    if (end == End.DRAINED) {
+    if (end == End.DRAINED && !lost.run().machine().equals(ports.settings().machine())) {
       clauses.add(
           "guest %s was moved cold from host %s to host %s"
               .formatted(name, lost.run().host(), ports.settings().name()));
@@ -396,7 +396,7 @@ final class Starter {
     }
   }
 
-  private static String messageOf(IOException e) {
+  static String messageOf(IOException e) {
     return e instanceof LibvirtException refusal
         ? refusal.message()
         : String.valueOf(e.getMessage());

@@ -279,14 +279,12 @@ final class StopRecorder {
       return record;
     }
     if (end == End.ON_PURPOSE || end == End.UNKNOWN) {
-      Instant now = ports.clock().wallTime();
+      // The record of a move that was given up may still name its destination. Only after a boot
+      // does this host not know better.
       boolean isHandedOver =
-          ports
-              .store()
-              .policy(record.uuid().toString())
-              .handOver()
-              .filter(it -> it.isOf(record) && now.isBefore(it.until()))
-              .isPresent();
+          record.destination().isPresent()
+              && (ledger.departure(record.run().id()).isPresent()
+                  || !ports.cluster().member().equals(Optional.of(record.run().member())));
       return afterPivot(record, runs, ports).ended(isHandedOver ? End.DRAINED : end);
     }
     // While the lease store was unavailable, the guest may have stopped using a recorded disk.

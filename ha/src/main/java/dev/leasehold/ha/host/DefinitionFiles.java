@@ -79,13 +79,7 @@ public final class DefinitionFiles implements LocalDefinitions {
   @Override
   public long version() {
     return DirectoryChanges.versionOf(GuestFiles.DEFINITIONS)
-        + DirectoryChanges.versionOf(GuestFiles.AUTOSTART)
-        + DirectoryChanges.versionOf(ParkingRequests.OF_HOST.directory());
-  }
-
-  @Override
-  public boolean isParkingRequested(UUID guest) {
-    return ParkingRequests.OF_HOST.find(guest).isPresent();
+        + DirectoryChanges.versionOf(GuestFiles.AUTOSTART);
   }
 
   @Override

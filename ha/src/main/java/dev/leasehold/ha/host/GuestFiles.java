@@ -288,7 +288,6 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
       List<Feature> features,
       boolean isSuspended,
       boolean autostart,
-      Optional<String> parkingRequest,
       Optional<Instant> definitionChanged) {}
 
   Outline outline() {
@@ -302,7 +301,6 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
         domain().features().stream().filter(it -> it != Feature.CONNECTED_AGENT).sorted().toList(),
         status.isSuspended(),
         autostart(),
-        ParkingRequests.OF_HOST.find(uuid()),
         changed(defined(name)));
   }
 
@@ -312,8 +310,11 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
    *
    * @param recorded the archive in the guest's sealed record; empty if it has none
    * @param withFirmware see {@link GuestProcess#pack}
+   * @param parkingRequest see {@link GuestProcess#pack}
    */
-  public GuestProcess.Packed pack(GuestArchive recorded, boolean withFirmware) throws IOException {
+  public GuestProcess.Packed pack(
+      GuestArchive recorded, boolean withFirmware, Optional<String> parkingRequest)
+      throws IOException {
     Optional<Persistent> persistent = persistent();
     TrustedDefinitions trusted =
         new TrustedDefinitions(
@@ -339,8 +340,7 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
     if (!snapshots.kept().snapshots().isEmpty()) {
       parts.put(GuestArchive.SNAPSHOTS, snapshots.kept().toBytes());
     }
-    ParkingRequests.OF_HOST
-        .find(uuid())
+    parkingRequest
         .or(() -> parking)
         .filter(_ -> snapshots.leftOut().isEmpty())
         .ifPresent(it -> parts.put(GuestArchive.PARKED, it.getBytes(StandardCharsets.UTF_8)));

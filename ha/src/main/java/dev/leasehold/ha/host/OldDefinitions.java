@@ -67,7 +67,7 @@ public record OldDefinitions(Libvirt libvirt, Path state) {
       putMemoryAside(name, now);
       libvirt.undefine(guest, left.xml().contains("<tpm"));
     } catch (IOException e) {
-      // After a cold move, the command and the daemon both remove the definition.
+      // After a cold move, the move and the controller both remove the definition.
       if (DefinitionFiles.read(guest, name).isPresent()) {
         throw e;
       }

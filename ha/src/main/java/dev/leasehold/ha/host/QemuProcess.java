@@ -6,6 +6,7 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.ha.control.FirmwareFiles;
 import dev.leasehold.ha.control.GuestProcess;
+import dev.leasehold.ha.control.GuestProcess.History;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.GuestArchive;
@@ -234,8 +235,9 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
   }
 
   @Override
-  public Packed pack(GuestArchive recorded, boolean withFirmware) throws IOException {
-    return files.pack(recorded, withFirmware);
+  public Packed pack(GuestArchive recorded, boolean withFirmware, Optional<String> parking)
+      throws IOException {
+    return files.pack(recorded, withFirmware, parking);
   }
 
   @Override

@@ -33,7 +33,7 @@ public final class ReturnCheck {
   }
 
   /** Says why a guest that runs here could not come back from the libvirt at a URI. */
-  public Optional<String> obstacle(UUID guest, String uri) {
+  public synchronized Optional<String> obstacle(UUID guest, String uri) {
     Virsh there = Virsh.at(uri);
     try {
       if (!differsByUri.containsKey(uri)) {

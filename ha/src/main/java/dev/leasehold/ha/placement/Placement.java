@@ -10,6 +10,7 @@ import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.Policy;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -121,6 +122,30 @@ public final class Placement {
    */
   public Round newRound() {
     return new Round(true);
+  }
+
+  /**
+   * Chooses the host on which a person's start puts a guest that runs nowhere. That is its last
+   * host if possible. If no other host has checked the guest, it is the one with the most room.
+   */
+  public Choice forStart(GuestRecord guest) {
+    Choice checked = newRound().choose(guest, _ -> true);
+    List<Offer> able =
+        takers.stream()
+            .filter(it -> it.obstacle().isEmpty())
+            .filter(it -> it.room().lacks(guest.guest().memory(), Optional.empty()).isEmpty())
+            .toList();
+    return able.stream()
+        .filter(it -> it.machine().equals(guest.run().machine()))
+        .findFirst()
+        .or(checked::target)
+        .or(
+            () ->
+                able.stream()
+                    .filter(it -> !it.verdicts().hasChecked(guest))
+                    .max(Comparator.comparingLong(it -> it.room().memory())))
+        .map(it -> new Choice(guest, Optional.of(it), Optional.empty(), false, false))
+        .orElse(checked);
   }
 
   /** Returns the huge pages that a guest takes, as its own host has published them. */

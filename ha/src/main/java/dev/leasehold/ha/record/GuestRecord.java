@@ -28,6 +28,8 @@ import java.util.stream.Stream;
  * @param starter the host that is trying to start the guest, or that has died in that attempt
  * @param firmware the run that has written the guest's UEFI variables and TPM state; empty if the
  *     guest has never had either, or if the record does not name that run
+ * @param destination the name of the host that is to start the guest, because this run is shut down
+ *     for a cold move. It is recorded before the shutdown, so the move survives the guest's host
  */
 public record GuestRecord(
     Traits guest,
@@ -37,7 +39,8 @@ public record GuestRecord(
     boolean tried,
     Optional<Member> starter,
     Optional<FirmwareVersion> firmware,
-    Home home) {
+    Home home,
+    Optional<String> destination) {
 
   /** The most restarts of one guest within an hour. */
   public static final int MAX_RESTARTS = 3;
@@ -48,6 +51,19 @@ public record GuestRecord(
   public GuestRecord {
     leases = List.copyOf(leases);
     restarts = List.copyOf(restarts);
+  }
+
+  /** Creates the record of a guest that is not being moved cold. */
+  public GuestRecord(
+      Traits guest,
+      Run run,
+      List<RecordedLease> leases,
+      List<Instant> restarts,
+      boolean tried,
+      Optional<Member> starter,
+      Optional<FirmwareVersion> firmware,
+      Home home) {
+    this(guest, run, leases, restarts, tried, starter, firmware, home, Optional.empty());
   }
 
   /**
@@ -293,7 +309,7 @@ public record GuestRecord(
     CRASHED,
     /** The guest was stopped only because its host was shut down. */
     HOST_SHUTDOWN,
-    /** {@code leasehold drain --cold} has shut the guest down, for another host to start it. */
+    /** A cold move has shut the guest down, for another host to start it. */
     DRAINED;
 
     /** Whether the guest has ended and released its leases, although it may be meant to run. */
@@ -395,7 +411,8 @@ public record GuestRecord(
             end,
             halt,
             run.isArrival());
-    return new GuestRecord(guest, next, leases, restarts, tried, starter, firmware, home);
+    return new GuestRecord(
+        guest, next, leases, restarts, tried, starter, firmware, home, destination);
   }
 
   /**
@@ -431,7 +448,8 @@ public record GuestRecord(
 
   /** Returns this record with other traits. */
   public GuestRecord with(Traits traits) {
-    return new GuestRecord(traits, run, leases, restarts, tried, starter, firmware, home);
+    return new GuestRecord(
+        traits, run, leases, restarts, tried, starter, firmware, home, destination);
   }
 
   /** Returns the definitions that Leasehold has left on other hosts. */
@@ -491,7 +509,7 @@ public record GuestRecord(
   /** Returns this record with another version of the firmware state. */
   public GuestRecord with(FirmwareVersion version) {
     return new GuestRecord(
-        guest, run, leases, restarts, tried, starter, Optional.of(version), home);
+        guest, run, leases, restarts, tried, starter, Optional.of(version), home, destination);
   }
 
   /**
@@ -502,7 +520,7 @@ public record GuestRecord(
    */
   public GuestRecord attempted(
       List<RecordedLease> present, List<Instant> times, Optional<Member> by) {
-    return new GuestRecord(guest, run, present, times, true, by, firmware, home);
+    return new GuestRecord(guest, run, present, times, true, by, firmware, home, destination);
   }
 
   /**
@@ -547,12 +565,13 @@ public record GuestRecord(
             guest.digest());
     List<RecordedLease> remaining =
         leases.stream().filter(it -> disks.contains(it.disk())).toList();
-    return new GuestRecord(edited, run, remaining, restarts, tried, starter, firmware, home);
+    return new GuestRecord(
+        edited, run, remaining, restarts, tried, starter, firmware, home, destination);
   }
 
   /** Returns this record with other leases. */
   public GuestRecord withLeases(List<RecordedLease> next) {
-    return new GuestRecord(guest, run, next, restarts, tried, starter, firmware, home);
+    return new GuestRecord(guest, run, next, restarts, tried, starter, firmware, home, destination);
   }
 
   /** Returns this record without the leases of the images with these paths. */

@@ -14,7 +14,9 @@ import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.state.StoredTime;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.ha.placement.FailoverCheck;
 import dev.leasehold.ha.record.GuestRecord.Run;
+import dev.leasehold.ha.record.GuestRecords.RecordsAndPolicies;
 import dev.leasehold.ha.record.RecordCache.Contents;
 import dev.leasehold.ha.record.RecordListing.Listed;
 import dev.leasehold.ha.record.RecordName.Role;
@@ -612,6 +614,7 @@ public final class GuestStore implements GuestRecords {
     if (!policy(machine).equals(Policy.DEFAULT)) {
       change(machine, _ -> Policy.DEFAULT);
     }
+    directory.remove(Requests.REPLIES + machine);
     // This comes last, because a repeated command finds the machine by its offer.
     directory.remove(HOST + machine);
     listing.announceChange();
@@ -744,6 +747,39 @@ public final class GuestStore implements GuestRecords {
     Map<String, Object> stamps = new LinkedHashMap<>(withPrefix(listed.stamps(), POLICY));
     serials.names(POLICY).forEach(name -> stamps.putIfAbsent(name, "missing"));
     return stamps;
+  }
+
+  // ---- requests ----
+
+  /** Returns the requests and the replies of the cluster, which are sealed like all records. */
+  public Requests requests() {
+    return new Requests(
+        new Requests.Files() {
+          @Override
+          public List<String> requests() throws IOException {
+            return List.copyOf(withPrefix(listing.latest().stamps(), Requests.REQUEST).keySet());
+          }
+
+          @Override
+          public Optional<byte[]> read(String name) throws IOException {
+            return files().head(name);
+          }
+
+          @Override
+          public void write(String name, byte[] content) throws IOException {
+            files().write(name, content, new byte[0]);
+            // Whoever waits for a reply reads it by its name, so no daemon need list the records.
+            if (name.startsWith(Requests.REQUEST)) {
+              listing.announceChange();
+            }
+          }
+
+          @Override
+          public void remove(String name) throws IOException {
+            directory.remove(name);
+            listing.announceChange();
+          }
+        });
   }
 
   // ---- keys ----

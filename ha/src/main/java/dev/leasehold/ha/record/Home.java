@@ -70,12 +70,7 @@ public record Home(Optional<String> host, Optional<UUID> overridden) {
     MovePolicies policies = reader.read(before);
     // If another host than the target of a cold move starts the guest, that is a failover.
     boolean isChosen =
-        !isRestart
-            || policies
-                .ofGuest()
-                .handOver()
-                .filter(it -> it.isOf(before) && it.target().equalsIgnoreCase(host))
-                .isPresent();
+        !isRestart || before.destination().filter(host::equalsIgnoreCase).isPresent();
     return before.isForgotten() || (isChosen && !policies.ofSource().drained())
         ? new Home(Optional.empty(), policies.ofGuest().home().map(Assignment::id))
         : kept;

@@ -91,6 +91,7 @@ final class RecordFormat {
             .put("tried", record.tried());
     guest.definition().putInto(head);
     record.home().putInto(head);
+    record.destination().ifPresent(host -> head.put("destination", host));
     record.starter().ifPresent(starter -> head.put("starter", text(starter)));
     return head.putItems(
         "firmware", record.firmware().map(FirmwareVersion::fields).stream().toList());
@@ -149,7 +150,8 @@ final class RecordFormat {
         head.get("tried", Boolean::parseBoolean),
         head.find("starter", RecordFormat::member),
         firmwareIn(head),
-        Home.of(head));
+        Home.of(head),
+        head.find("destination"));
   }
 
   private static Optional<FirmwareVersion> firmwareIn(Fields head) throws DamagedRecordException {

@@ -88,6 +88,11 @@ final class RecordListing {
     return last;
   }
 
+  /** Returns the last listing, and reads the storage only if none was made yet. */
+  synchronized Listed latest() throws IOException {
+    return last.number() > 0 ? last : current();
+  }
+
   private String readMark() throws IOException {
     try {
       return directory

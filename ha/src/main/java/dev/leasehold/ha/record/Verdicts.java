@@ -14,7 +14,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.UUID;
 
 /**
  * What one host has found when it checked the guests of the cluster against itself. It publishes
@@ -94,24 +93,19 @@ public final class Verdicts {
   /** The fingerprints of the guests that are migrating to the host, sorted. */
   private final long[] arriving;
 
-  /** See {@link #activation}. */
-  private final Map<UUID, String> activations;
-
   private Verdicts(
       long[] checked,
       Map<Long, FailoverObstacle> obstacles,
       Map<Long, HugePages> hugePages,
       Map<Long, String> deadLinks,
       long[] ejecting,
-      long[] arriving,
-      Map<UUID, String> activations) {
+      long[] arriving) {
     this.checked = checked;
     this.obstacles = obstacles;
     this.hugePages = hugePages;
     this.deadLinks = deadLinks;
     this.ejecting = ejecting;
     this.arriving = arriving;
-    this.activations = Map.copyOf(activations);
     Arrays.sort(checked);
     Arrays.sort(ejecting);
     Arrays.sort(arriving);
@@ -136,30 +130,7 @@ public final class Verdicts {
         all.stream()
             .filter(StartVerdict::isArriving)
             .mapToLong(StartVerdict::fingerprint)
-            .toArray(),
-        Map.of());
-  }
-
-  /** Returns these verdicts with the answers to drains; see {@link #activation}. */
-  public Verdicts withActivations(Map<UUID, String> answers) {
-    return answers.equals(activations)
-        ? this
-        : new Verdicts(
-            checked.clone(),
-            obstacles,
-            hugePages,
-            deadLinks,
-            ejecting.clone(),
-            arriving.clone(),
-            answers);
-  }
-
-  /**
-   * Returns the host's answer to a drain: why it has not prepared for the guest, or an empty text
-   * if it has. The result is absent until the host has answered.
-   */
-  public Optional<String> activation(Policy.Activation request) {
-    return Optional.ofNullable(activations.get(request.id()));
+            .toArray());
   }
 
   /**
@@ -248,17 +219,12 @@ public final class Verdicts {
     List<Fields> takers = new ArrayList<>();
     hugePages.forEach(
         (guest, pages) -> takers.add(new Fields().put("guest", guest).put("pages", pages.text())));
-    List<Fields> answers = new ArrayList<>();
-    activations.forEach(
-        (id, failure) ->
-            answers.add(new Fields().put("id", id.toString()).put("failure", shortened(failure))));
     offer
         .put("checked", encode(checked))
         .put("ejecting", encode(ejecting))
         .putItems("obstacle", found)
         .putItems("takes", takers)
-        .putItems("no_carrier", deadLinks().stream().map(this::guestsOn).toList())
-        .putItems("activation", answers);
+        .putItems("no_carrier", deadLinks().stream().map(this::guestsOn).toList());
     if (arriving.length > 0) {
       offer.put("arriving", encode(arriving));
     }
@@ -298,18 +264,13 @@ public final class Verdicts {
         deadLinks.put(guest, item.text("link"));
       }
     }
-    Map<UUID, String> activations = new HashMap<>();
-    for (Fields item : offer.items("activation")) {
-      activations.put(item.get("id", UUID::fromString), item.text("failure"));
-    }
     return new Verdicts(
         offer.find("checked", Verdicts::decode).orElse(new long[0]),
         obstacles,
         hugePages,
         deadLinks,
         offer.find("ejecting", Verdicts::decode).orElse(new long[0]),
-        offer.find("arriving", Verdicts::decode).orElse(new long[0]),
-        activations);
+        offer.find("arriving", Verdicts::decode).orElse(new long[0]));
   }
 
   private static String encode(long[] fingerprints) {
@@ -338,18 +299,12 @@ public final class Verdicts {
         && Arrays.equals(arriving, that.arriving)
         && obstacles.equals(that.obstacles)
         && hugePages.equals(that.hugePages)
-        && deadLinks.equals(that.deadLinks)
-        && activations.equals(that.activations);
+        && deadLinks.equals(that.deadLinks);
   }
 
   @Override
   public int hashCode() {
     return Objects.hash(
-        Arrays.hashCode(checked),
-        obstacles,
-        hugePages,
-        deadLinks,
-        Arrays.hashCode(ejecting),
-        activations);
+        Arrays.hashCode(checked), obstacles, hugePages, deadLinks, Arrays.hashCode(ejecting));
   }
 }

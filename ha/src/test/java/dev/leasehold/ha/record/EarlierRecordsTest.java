@@ -98,14 +98,6 @@ class EarlierRecordsTest {
         new Fields().put("until", THEN).put("drained", true).put("apart", "dns").put("ha", false);
 
     assertThat(Policy.of(fields))
-        .isEqualTo(
-            new Policy(
-                THEN,
-                Optional.of(false),
-                true,
-                "dns",
-                Optional.empty(),
-                Optional.empty(),
-                Optional.empty()));
+        .isEqualTo(new Policy(THEN, Optional.of(false), true, "dns", Optional.empty()));
   }
 }

@@ -127,6 +127,9 @@ public interface Libvirt extends Capabilities {
   /** Asks a guest to shut down, and does not wait until it has. */
   void shutdown(UUID guest) throws LibvirtException;
 
+  /** Ends a guest at once, as a power cut would. */
+  void destroy(UUID guest) throws LibvirtException;
+
   /**
    * Begins a live migration. It is the one call without a deadline, so the caller must watch it.
    *

@@ -458,6 +458,11 @@ public final class Virsh implements Libvirt {
   }
 
   @Override
+  public void destroy(UUID guest) throws LibvirtException {
+    call("destroy", guest.toString());
+  }
+
+  @Override
   public void abortJob(UUID guest) throws LibvirtException {
     call("domjobabort", guest.toString());
   }

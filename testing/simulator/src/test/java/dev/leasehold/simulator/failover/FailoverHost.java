@@ -35,6 +35,8 @@ final class FailoverHost {
 
   /** How a host differs from the usual one. */
   enum Trait {
+    /** The host reaches the storage, but no other host. */
+    NO_NETWORK,
     NO_HA,
     NO_KEY,
     FENCE_COMMAND,

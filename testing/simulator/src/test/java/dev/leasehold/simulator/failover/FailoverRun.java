@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.Request;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.simulator.disk.DiskFaults;
@@ -17,15 +18,17 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 
 /**
  * A {@link World} of two to four hosts that a seed drives. An administrator starts, stops,
  * migrates, backs up, redefines and forgets guests, and removes their lease files; the guests
- * change their firmware state, QEMU crashes, daemons are restarted, and hosts lose their power,
- * their storage, or stand still. Clocks differ by minutes, and writes of records land late. Then
- * all faults end, except that one host may stay dead.
+ * change their firmware state, in every fourth seed daemons drain hosts and move, start and stop
+ * guests on request, QEMU crashes, daemons are restarted, and hosts lose their power, their
+ * storage, or stand still. Clocks differ by minutes, and writes of records land late. Then all
+ * faults end, except that one host may stay dead.
  *
  * <p>With a negative seed, the storage is also slow from the first start of a guest to the end.
  */
@@ -44,8 +47,10 @@ public final class FailoverRun implements World.Driver {
   private static final Duration POLL = Duration.ofSeconds(2);
 
   private final Dice dice;
+  private final SimCommands commands;
   private final Timing timing;
   private final boolean isSlow;
+  private final boolean makesRequests;
   private final World world;
   private final Scheduler scheduler;
   private final List<FailoverHost> hosts;
@@ -68,6 +73,7 @@ public final class FailoverRun implements World.Driver {
   private FailoverRun(long seed, boolean isRecorded) {
     this.dice = Dice.named(seed, "failover");
     this.isSlow = seed < 0;
+    this.makesRequests = seed % 4 == 0;
     this.timing = new Timing(dice.pick(List.of(10, 20)), dice.pick(List.of(30, 60)));
     RestartPolicy restarts =
         new RestartPolicy(
@@ -75,6 +81,7 @@ public final class FailoverRun implements World.Driver {
     dice.skip(1);
     this.world =
         new World(seed, isRecorded, new World.Settings(timing, POLL, restarts, false), this);
+    this.commands = world.commands();
     this.scheduler = world.scheduler();
     this.hosts = world.hosts();
     this.guests = world.guests();
@@ -163,12 +170,16 @@ public final class FailoverRun implements World.Driver {
     ambushChance = dice.pick(List.of(0.0, 0.1, 0.3));
     double faultChance = dice.pick(List.of(0.03, 0.06, 0.12));
     double commandChance = dice.pick(List.of(0.1, 0.3, 0.6));
+    double requestChance = makesRequests ? dice.pick(List.of(0.2, 0.6)) : 0;
     for (int second = 0; second < BUSY_SECONDS; second += 10) {
       if (dice.chance(faultChance)) {
         scheduler.after(dice.between(0, 10 * SECOND), this::strikeSomewhere);
       }
       if (dice.chance(commandChance)) {
         scheduler.after(dice.between(0, 10 * SECOND), () -> command(dice.pick(guests)));
+      }
+      if (makesRequests && dice.chance(requestChance)) {
+        scheduler.after(dice.between(0, 10 * SECOND), () -> request(dice.pick(guests)));
       }
       scheduler.after(dice.between(0, 10 * SECOND), () -> writeFirmware(dice.pick(guests)));
       pass(10);
@@ -300,6 +311,47 @@ public final class FailoverRun implements World.Driver {
       }
       ambush(running.get().host(), guest);
     }
+  }
+
+  /** The administrator asks a daemon for something, or the share's writer replays all requests. */
+  private void request(Vm guest) {
+    FailoverHost other = dice.pick(hosts);
+    FailoverHost own = guest.running().map(Qemu::host).orElse(other);
+    Set<Request.Flag> way =
+        dice.pick(List.of(Set.of(), Set.of(Request.Flag.COLD), Set.of(Request.Flag.RESTART)));
+    Optional<String> target =
+        Optional.of(other.toString()).filter(_ -> !other.equals(own) && dice.chance(0.3));
+    int choice = dice.below(10);
+    if (choice < 3) {
+      world.log(own, "leasehold drain " + way + " " + target);
+      var _ = commands.drain(own, target, way);
+      scheduler.after(dice.between(5, 120) * SECOND, () -> endDrain(own));
+    } else if (choice == 3 && !commands.made().isEmpty()) {
+      commands.cancelLast();
+    } else if (choice == 4) {
+      commands.replayAll();
+    } else if (choice == 5) {
+      world.log(own, "leasehold stop " + guest);
+      var _ =
+          commands.ask(
+              own,
+              Request.Kind.STOP,
+              guest.uuid(),
+              Optional.empty(),
+              dice.chance(0.5) ? Set.of(Request.Flag.FORCE) : Set.of());
+    } else if (guest.running().isPresent() && choice < 9) {
+      world.log(own, "leasehold migrate " + guest + " " + way + " " + target);
+      var _ = commands.ask(own, Request.Kind.MOVE, guest.uuid(), target, way);
+    } else {
+      Request.Kind kind = dice.chance(0.7) ? Request.Kind.START : Request.Kind.FETCH;
+      world.log(other, "leasehold " + kind + " " + guest);
+      var _ = commands.ask(other, kind, guest.uuid(), Optional.empty(), Set.of());
+    }
+  }
+
+  private void endDrain(FailoverHost host) {
+    world.log(host, "leasehold drain --end");
+    world.records().change(host.machine(), it -> it.withDrained(false));
   }
 
   /** The administrator forgets a stopped guest, or undefines it on its last host. */

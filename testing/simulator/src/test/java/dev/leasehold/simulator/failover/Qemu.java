@@ -26,6 +26,7 @@ final class Qemu {
   private List<RecordedLease> leases = List.of();
   private Optional<Halt> halt = Optional.empty();
   private boolean isInBlockJob;
+  private boolean isBeingSent;
   private boolean hasConnectedAgent;
   private boolean isRecorded;
   private boolean hasStartedUnrecorded;
@@ -107,6 +108,15 @@ final class Qemu {
 
   void halt(Optional<Halt> cause) {
     halt = cause;
+  }
+
+  /** Whether libvirt copies the guest's memory to another host. */
+  boolean isBeingSent() {
+    return isBeingSent;
+  }
+
+  void setBeingSent(boolean isSent) {
+    isBeingSent = isSent;
   }
 
   boolean isInBlockJob() {

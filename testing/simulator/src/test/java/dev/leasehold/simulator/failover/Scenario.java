@@ -5,16 +5,14 @@ import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.ha.control.FirmwareChoice;
 import dev.leasehold.ha.control.GuestReason;
 import dev.leasehold.ha.control.GuestScheduler;
-import dev.leasehold.ha.maintenance.OverrideCheck;
-import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.control.OverrideCheck;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
-import dev.leasehold.ha.record.GuestRecord.Run;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.Namesake;
-import dev.leasehold.ha.record.Policy;
+import dev.leasehold.ha.record.Request;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.client.Halt;
@@ -26,6 +24,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
@@ -61,6 +60,11 @@ public final class Scenario implements World.Driver {
   private final List<String> heard = new ArrayList<>();
   private final Set<String> transitions = new TreeSet<>();
   private final Set<GuestReason> reasons = EnumSet.noneOf(GuestReason.class);
+  private final SimCommands commands;
+
+  /** What is to happen when the work on a request next reaches a step. */
+  private final Map<SimMoves.Step, String> ambushes = new EnumMap<>(SimMoves.Step.class);
+
   private boolean hasBooted;
 
   /**
@@ -87,6 +91,7 @@ public final class Scenario implements World.Driver {
         new World.Settings(
             new Timing(10, 60), Duration.ofMillis(500), restarts, setting("outages").isPresent());
     this.world = new World(1, false, settings, this);
+    this.commands = world.commands();
   }
 
   private Optional<Integer> numericSetting(String name) {
@@ -138,6 +143,16 @@ public final class Scenario implements World.Driver {
   }
 
   @Override
+  public void reaches(SimMoves.Step step, FailoverHost host, Vm guest) {
+    Optional.ofNullable(ambushes.remove(step))
+        .ifPresent(
+            line ->
+                world
+                    .scheduler()
+                    .after(0, () -> Stream.of(line.split("; ")).forEach(this::command)));
+  }
+
+  @Override
   public void afterRound(GuestScheduler controllers) {
     controllers.status().forEach(it -> reasons.add(it.decision().reason()));
   }
@@ -161,9 +176,17 @@ public final class Scenario implements World.Driver {
               .slowDown(
                   number(rest, "reads").orElse(0L) * World.SECOND,
                   number(rest, "writes").orElse(0L) * World.SECOND);
+      case "at" ->
+          ambushes.put(
+              SimMoves.Step.valueOf(rest.getFirst().toUpperCase(Locale.ROOT).replace('-', '_')),
+              String.join(" ", rest.subList(1, rest.size())));
+      case "exit-code" -> heard.add(exitCode());
       case "await" -> awaitGuests(Long.parseLong(rest.getLast()));
       default -> {
-        Stream.of(line.split("; ")).forEach(this::command);
+        for (String text : line.split("; ", -1)) {
+          command(text);
+          world.pass(World.MILLI);
+        }
         world.pass(AFTER_LINE);
       }
     }
@@ -291,6 +314,20 @@ public final class Scenario implements World.Driver {
     heard.clear();
   }
 
+  /** Says how the command of the last request would end. */
+  private String exitCode() {
+    return commands
+        .replyTo(
+            commands.made().reversed().stream()
+                .filter(it -> it.kind() != Request.Kind.CANCEL)
+                .findFirst()
+                .orElseThrow())
+        .map(
+            it ->
+                it.isFinal() ? it.failure().isPresent() ? "1" : "0" : "none yet: " + it.progress())
+        .orElse("no reply");
+  }
+
   private void showHome(String name) {
     GuestRecord record = definition(name).guest().stored().orElseThrow();
     heard.add(
@@ -332,12 +369,12 @@ public final class Scenario implements World.Driver {
     } else {
       happenTo(host(subject), String.join(" ", tokens));
     }
-    world.pass(World.MILLI);
   }
 
   private void happenTo(Vm guest, String what) {
     switch (what) {
       case "crashes" -> guest.running().orElseThrow().end(End.CRASHED);
+      case "ignores shutdowns" -> guest.traits().add(Vm.Trait.IGNORES_SHUTDOWN);
       case "changes its firmware state" -> guest.firmwareKinds().forEach(guest::writeFirmware);
       case "agent connects" -> guest.running().orElseThrow().connectAgent();
       case "panics" -> guest.running().orElseThrow().halt(Optional.of(Halt.PANIC));
@@ -375,6 +412,11 @@ public final class Scenario implements World.Driver {
       case "daemon restarts" -> host.daemon().orElseThrow().restartControllers(2 * World.SECOND);
       case "daemon stops for a minute" ->
           host.daemon().orElseThrow().restartControllers(60 * World.SECOND);
+      case "loses the network" -> host.traits().add(FailoverHost.Trait.NO_NETWORK);
+      case "is marked as drained" ->
+          world.records().change(host.machine(), it -> it.withDrained(true));
+      case "Ctrl-C" -> commands.cancelLast();
+      case "requests are replayed" -> commands.replayAll();
       case "loses the key" -> host.traits().add(FailoverHost.Trait.NO_KEY);
       case "gets the key" -> host.traits().remove(FailoverHost.Trait.NO_KEY);
       case "reads records slowly" -> host.traits().add(FailoverHost.Trait.SLOW_READS);
@@ -474,16 +516,13 @@ public final class Scenario implements World.Driver {
           host,
           guest.orElseThrow(),
           () -> host.files().choose(guest.orElseThrow().uuid(), choice, world.now()));
-    } else if (command.equals("drain")) {
-      records.change(host.machine(), it -> it.withDrained(!operands.contains("--end")));
-      guest.ifPresent(it -> announceColdMove(it, operands.getLast()));
+    } else if (operands.contains("--end")) {
+      records.change(host.machine(), it -> it.withDrained(false));
+    } else if (List.of("drain", "migrate", "start", "stop").contains(command)) {
+      request(host, command, guest, operands);
     } else if (command.equals("home")) {
       UUID id = new UUID(0, world.scheduler().now());
       records.change(subject, it -> it.withHome(new Home.Assignment(operands.getLast(), id)));
-    } else if (command.equals("migrate") && operands.contains("--cold")) {
-      announceColdMove(guest.orElseThrow(), operands.getLast());
-    } else if (command.equals("migrate")) {
-      fetch(guest.orElseThrow(), host);
     } else if (command.equals("run")) {
       await(
           host,
@@ -527,40 +566,32 @@ public final class Scenario implements World.Driver {
         });
   }
 
-  /** Does what {@code leasehold migrate} does for a stopped guest. */
-  private void fetch(Vm guest, FailoverHost host) {
-    RecordWithArchive kept = world.records().kept(guest.uuid()).orElseThrow();
-    host.files().define(SimArchive.of(kept.archive(), world).defined().orElseThrow());
-    if (kept.record().guest().autostart()) {
-      host.files().setAutostart(guest.uuid());
+  /** Writes the request of a command that was typed on a host. */
+  private void request(
+      FailoverHost host, String command, Optional<Vm> guest, List<String> operands) {
+    Set<Request.Flag> flags = EnumSet.allOf(Request.Flag.class);
+    flags.removeIf(it -> !operands.contains("--" + optionOf(it)));
+    Optional<FailoverHost> named =
+        world.hosts().stream().filter(it -> operands.contains(it.toString())).findFirst();
+    Optional<String> target = named.map(FailoverHost::toString);
+    if (guest.isEmpty()) {
+      var _ = commands.drain(host, target, flags);
+      return;
     }
-    Definition.Local local = host.files().find(guest.uuid(), guest.toString()).orElseThrow();
-    guest.isTakenFrom(kept.record());
-    Home home;
-    try {
-      home =
-          Home.next(
-              kept.record(),
-              host.machine(),
-              host.toString(),
-              false,
-              world.records()::policiesOfMove);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-    world
-        .records()
-        .amend(guest.uuid(), it -> it.fetchedBy(host.machine(), host.toString(), local, home));
-  }
-
-  /** Does what {@code drain --cold} does before it shuts a guest down. */
-  private void announceColdMove(Vm guest, String target) {
-    Run run = guest.stored().orElseThrow().run();
-    Policy.HandOver move =
-        new Policy.HandOver(
-            run.machine(), run.pid(), run.noted(), target, world.now().plusSeconds(600));
-    world.records().change(guest.uuid().toString(), it -> it.withHandOver(Optional.of(move)));
-    guest.isHandedOver();
+    UUID uuid = guest.get().uuid();
+    Optional<FailoverHost> running = guest.get().running().map(Qemu::host);
+    var _ =
+        switch (command) {
+          case "start" ->
+              commands.ask(named.orElse(host), Request.Kind.START, uuid, Optional.empty(), flags);
+          case "stop" ->
+              commands.ask(running.orElse(host), Request.Kind.STOP, uuid, Optional.empty(), flags);
+          default ->
+              running.isPresent()
+                  ? commands.ask(running.get(), Request.Kind.MOVE, uuid, target, flags)
+                  : commands.ask(
+                      named.orElse(host), Request.Kind.FETCH, uuid, Optional.empty(), flags);
+        };
   }
 
   /** Runs a command on a host until it has ended, and logs its error. */

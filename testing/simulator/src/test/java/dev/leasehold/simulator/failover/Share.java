@@ -143,11 +143,11 @@ final class Share {
 
   /** Work of a command, which cannot fail here. */
   @FunctionalInterface
-  private interface Command<T> {
+  interface Command<T> {
     T on(GuestStore store) throws IOException;
   }
 
-  private <T> T run(Command<T> command) {
+  <T> T run(Command<T> command) {
     LocalDisk direct =
         new LocalDisk() {
           @Override

@@ -9,11 +9,14 @@ import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecords;
+import dev.leasehold.ha.record.GuestRecords.RecordsAndPolicies;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.Policy;
+import dev.leasehold.ha.record.Request;
+import dev.leasehold.ha.record.Requests;
 import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.lease.Member;
 import dev.leasehold.simulator.disk.SimStorage;
@@ -29,6 +32,7 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * The real {@link GuestStore} of one daemon, with the checks and the faults that concern whole
@@ -174,6 +178,13 @@ final class SharedRecords implements GuestRecords {
       throw new IOException("the storage has failed");
     }
     guest.checkHome(read, next);
+    guest.isRecordedAs(next);
+    if (next.run().end() == GuestRecord.End.ON_PURPOSE
+        && guest.isDown()
+        && Stream.of(Request.Kind.STOP, Request.Kind.FETCH, Request.Kind.START)
+            .anyMatch(it -> world.commands().isOpen(it, guest, host))) {
+      guest.isTakenInHand();
+    }
   }
 
   @Override
@@ -266,6 +277,10 @@ final class SharedRecords implements GuestRecords {
   @Override
   public Map<String, Policy> policies() throws IOException {
     return store.policies();
+  }
+
+  Requests requests() {
+    return store.requests();
   }
 
   /** Publishes that this host has checked all guests that it knows, and has no veto. */

@@ -38,6 +38,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Stream;
 
 /**
  * The real controllers of one daemon process, wired as {@code FailoverService} wires them. After
@@ -87,6 +88,12 @@ final class SimControllers implements Ports.DaemonPort {
             daemon.libvirt(),
             host.files(),
             daemon.libvirt(),
+            Optional.of(
+                    new Ports.Requesting(
+                        records.requests(),
+                        new LocalDisk.UntilEnd(daemon.jobs(), () -> hasEnded),
+                        new SimMoves(world, daemon, () -> hasEnded)))
+                .filter(_ -> daemon.hasHa()),
             this);
     try {
       this.scheduler = new GuestScheduler(ports);
@@ -303,6 +310,10 @@ final class SimControllers implements Ports.DaemonPort {
 
   @Override
   public void log(System.Logger.Level level, String line) {
+    Stream.of(
+            " migrated to ", " moved cold to ", " was started on ", " was stopped on ", " is empty")
+        .filter(it -> line.contains(it) && !hasEnded)
+        .forEach(it -> world.count("request:" + it.stripTrailing()));
     switch (level) {
       case ERROR -> world.scheduler().fail("internal-error", line);
       case WARNING -> addToTimeline("warning: " + line);

@@ -18,6 +18,7 @@ import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.ha.control.StartGate;
 import dev.leasehold.ha.control.StoreLoss;
 import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.Request;
 import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.FencedHost;
 import dev.leasehold.lease.LeaseArea;
@@ -45,6 +46,7 @@ import dev.leasehold.simulator.kernel.TaskGroup;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -77,6 +79,7 @@ final class SimDaemon {
   private final StoreWatch watch;
   private final SimLibvirt libvirt;
   private final LocalDisk untilBoot = new LocalDisk();
+  private final LocalDisk jobs = new LocalDisk();
   private final List<StoreLoss> losses = new ArrayList<>();
   private final Set<FailoverHost> fenced = new HashSet<>();
   private SimControllers controllers;
@@ -376,6 +379,18 @@ final class SimDaemon {
 
   FailoverHost host() {
     return host;
+  }
+
+  /** Returns where this host keeps its jobs until its next boot. */
+  LocalDisk jobs() {
+    return jobs;
+  }
+
+  /** Whether this host has saved a job for a request, and has not ended that job. */
+  boolean isWorkingOn(Request request) {
+    return jobs.read("job-" + request.id())
+        .filter(it -> new String(it, StandardCharsets.UTF_8).contains("final=false"))
+        .isPresent();
   }
 
   TaskGroup group() {

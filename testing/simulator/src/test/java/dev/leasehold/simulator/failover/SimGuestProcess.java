@@ -3,6 +3,7 @@ package dev.leasehold.simulator.failover;
 
 import dev.leasehold.ha.control.FirmwareFiles;
 import dev.leasehold.ha.control.GuestProcess;
+import dev.leasehold.ha.control.GuestProcess.History;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
@@ -29,6 +30,7 @@ record SimGuestProcess(
     Qemu.Phase phase,
     boolean isHalted,
     boolean isInBlockJob,
+    boolean isBeingSent,
     boolean hasConnectedAgent)
     implements GuestProcess {
 
@@ -39,6 +41,7 @@ record SimGuestProcess(
         qemu.phase(),
         qemu.halt().isPresent(),
         qemu.isInBlockJob(),
+        qemu.isBeingSent(),
         qemu.hasConnectedAgent());
   }
 
@@ -63,7 +66,7 @@ record SimGuestProcess(
 
   @Override
   public boolean migrates() {
-    return isArriving() || phase == Qemu.Phase.LEAVING;
+    return isArriving() || isBeingSent || phase == Qemu.Phase.LEAVING;
   }
 
   @Override
@@ -162,7 +165,7 @@ record SimGuestProcess(
   }
 
   @Override
-  public Packed pack(GuestArchive recorded, boolean withFirmware) {
+  public Packed pack(GuestArchive recorded, boolean withFirmware, Optional<String> parking) {
     Map<FirmwareKind, Integer> firmware = SimArchive.of(recorded, world).firmware();
     Map<FirmwareKind, Instant> written = new EnumMap<>(FirmwareKind.class);
     boolean isUnreadable = withFirmware && qemu.guest().has(Vm.Trait.UNREADABLE_FIRMWARE);

@@ -14,13 +14,16 @@ import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.ha.control.GuestProcess;
 import dev.leasehold.ha.control.GuestStarts;
+import dev.leasehold.ha.control.GuestStarts.Origin;
 import dev.leasehold.ha.control.LocalProcesses;
 import dev.leasehold.ha.control.RecordedLeases;
+import dev.leasehold.ha.control.StartGate;
 import dev.leasehold.ha.host.StartDeadline;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.client.GuestWatch;
@@ -127,6 +130,10 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     return processes.stream()
         .filter(it -> it.guest().equals(guest) && it.phase() == Qemu.Phase.LEAVING)
         .findFirst();
+  }
+
+  Optional<Qemu> processOf(UUID guest) {
+    return processes.stream().filter(it -> it.guest().uuid().equals(guest)).findFirst();
   }
 
   Optional<Qemu> named(String guest) {
@@ -638,6 +645,9 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     SimArchive archive = SimArchive.of(lost.archive(), world);
     SimDefinition definition = archive.running().orElseThrow();
     UUID guest = lost.record().uuid();
+    if (world.commands().isOpen(Request.Kind.START, definition.guest(), host)) {
+      definition.guest().isToBeStarted();
+    }
     if (host.files()
         .defined(guest)
         .filter(it -> !it.definition().guest().equals(definition.guest()))
@@ -725,7 +735,18 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
   @Override
   public void autostart(UUID guest, String name) throws LibvirtException {
-    startForDaemon(host.files().defined(guest).orElseThrow().definition(), Vm.Start.BY_HAND);
+    Vm vm = world.guest(guest);
+    boolean isRequested = world.commands().isOpen(Request.Kind.START, vm, host);
+    if (isRequested) {
+      vm.commandBegins();
+    }
+    try {
+      startForDaemon(host.files().defined(guest).orElseThrow().definition(), Vm.Start.BY_HAND);
+    } finally {
+      if (isRequested) {
+        vm.commandEnds();
+      }
+    }
   }
 
   @Override

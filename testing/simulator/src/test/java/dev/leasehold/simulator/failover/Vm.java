@@ -80,6 +80,10 @@ final class Vm {
   /** How a guest differs from the usual one. */
   enum Trait {
     LOCAL_DISK,
+    UNMIGRATABLE,
+    /** The guest changes its memory faster than a migration copies it. */
+    BUSY,
+    IGNORES_SHUTDOWN,
     HANGING_DISK,
     UNMOUNTED_DISK,
     UNREADABLE_FIRMWARE,
@@ -363,8 +367,7 @@ final class Vm {
     // A start by hand after an attempted restart completes that failover.
     boolean isByPerson =
         how.equals(Optional.of(Start.RESTART)) || before.tried()
-            ? before.run().end() == End.DRAINED
-                && policies.ofGuest().handOver().filter(it -> it.target().equals(host)).isPresent()
+            ? before.run().end() == End.DRAINED && before.destination().equals(Optional.of(host))
             : how.isPresent();
     boolean hasMoved = !before.run().host().equals(host);
     boolean changes = hasMoved && isByPerson && !policies.ofSource().drained();
@@ -461,6 +464,12 @@ final class Vm {
     intent = intent == Intent.STOPPED ? Intent.OPEN : intent;
     mayHaveLostEvidence = true;
     wasWritten = false;
+  }
+
+  /** A person asks a daemon to start the guest, for which the limit of restarts does not hold. */
+  void isToBeStarted() {
+    intent = intent == Intent.STOPPED ? Intent.OPEN : intent;
+    restartedAt.clear();
   }
 
   void commandEnds() {
@@ -620,6 +629,8 @@ final class Vm {
     stoppedAt = world.scheduler().now();
     if (!handedOver.equals(Optional.of(qemu))) {
       awaitTraceOfStop(qemu, interventions);
+    } else if (stored().filter(qemu::isOf).flatMap(GuestRecord::destination).isPresent()) {
+      intent = Intent.RUNS;
     }
   }
 
@@ -631,9 +642,16 @@ final class Vm {
     }
   }
 
-  /** A drain is about to shut the guest down, for another host to start it. */
-  void isHandedOver() {
-    handedOver = last;
+  /** A daemon writes a record. While that names a destination, a shutdown is part of a move. */
+  void isRecordedAs(GuestRecord next) {
+    if (last.filter(it -> it.isOf(next) && it.runs()).isPresent()) {
+      handedOver = last.filter(_ -> next.destination().isPresent());
+    }
+  }
+
+  /** A daemon migrates the guest away from a host, and so may undefine it there. */
+  void leaves(FailoverHost host) {
+    mayUndefine.add(host);
   }
 
   private void awaitTraceOfStop(Qemu qemu, long handled) {

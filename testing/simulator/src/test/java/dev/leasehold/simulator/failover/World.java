@@ -40,6 +40,11 @@ final class World implements AutoCloseable {
     /** A host begins something. Races need a fault or a command at that very moment. */
     default void ambush(FailoverHost host, Vm guest) {}
 
+    /** The work on a request has reached a step. */
+    default void reaches(SimMoves.Step step, FailoverHost host, Vm guest) {
+      ambush(host, guest);
+    }
+
     /** Decides whether a write or a removal of one of a guest's files lands late. */
     default Optional<LateWrite> lateWrite(FailoverHost host, Vm guest) {
       return Optional.empty();
@@ -91,6 +96,7 @@ final class World implements AutoCloseable {
   private final SimDisk disk;
   private final StoreAddress store = new StoreAddress("/nas1/leases");
   private final Share records = new Share(this);
+  private final SimCommands commands = new SimCommands(this);
   private final List<FailoverHost> hosts = new ArrayList<>();
   private final List<Vm> guests = new ArrayList<>();
   private final Map<String, Integer> counts = new TreeMap<>();
@@ -182,6 +188,10 @@ final class World implements AutoCloseable {
 
   List<Vm> guests() {
     return guests;
+  }
+
+  SimCommands commands() {
+    return commands;
   }
 
   Share records() {

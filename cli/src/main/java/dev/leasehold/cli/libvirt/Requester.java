@@ -1,0 +1,470 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.cli.cluster.Configuration;
+import dev.leasehold.cli.cluster.WritableGuests;
+import dev.leasehold.cli.local.VisibleEffect;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.disk.OwnDirectory;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.ha.host.GuestFiles;
+import dev.leasehold.ha.host.LibvirtMoves;
+import dev.leasehold.ha.host.ThisMachine;
+import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.placement.Homes;
+import dev.leasehold.ha.record.FailoverObstacle;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.Reply;
+import dev.leasehold.ha.record.Request;
+import dev.leasehold.ha.record.RequestOutcome;
+import dev.leasehold.ha.record.Requests;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
+import dev.leasehold.linux.Signals;
+import dev.leasehold.report.hostdaemon.DaemonInquiry;
+import dev.leasehold.report.hostdaemon.DaemonReader;
+import dev.leasehold.report.hostdaemon.DaemonReport;
+import dev.leasehold.report.hostdaemon.DaemonSocket;
+import dev.leasehold.report.hostdaemon.DaemonSpace;
+import dev.leasehold.sanlock.client.SanlockException;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+
+/**
+ * Writes the requests of a command, and prints their replies. The daemons do the work, so it
+ * continues if the command is killed. Only a Ctrl-C cancels it. Not thread-safe.
+ */
+final class Requester {
+  private static final int SIGINT = 2;
+  private static final int MAX_INQUIRIES = 6;
+  private static final Duration POLL = Duration.ofMillis(250);
+
+  /** Without a terminal, progress is printed only after this time without any other line. */
+  private static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(10);
+
+  /** How often the command checks that the host which works on its request is alive. */
+  private static final Duration LIVENESS_INTERVAL = Duration.ofSeconds(10);
+
+  /** How long the command waits for a host that does not seem to be alive. */
+  private static final Duration ABSENCE = Duration.ofMinutes(1);
+
+  private final LeaseholdConfig config;
+  private final ThisMachine machine;
+  private final Terminal terminal;
+  private final Optional<GuestStore> store;
+  private final Requests requests;
+
+  /** The number of the signal that has interrupted the command; 0 if there was none. */
+  private final AtomicInteger signal = new AtomicInteger();
+
+  private boolean handlesSignals;
+  private String lastLine = "";
+  private long lastLineAt = System.nanoTime();
+
+  private Requester(LeaseholdConfig config, Terminal terminal) throws IOException {
+    this.config = config;
+    this.terminal = terminal;
+    this.store =
+        config.restarts().isOn() ? Optional.of(WritableGuests.of(config)) : Optional.empty();
+    this.machine =
+        store.isPresent()
+            ? ThisMachine.of(StateDirectory.path(), config, HostPorts.system().networkCards())
+            : ThisMachine.withoutId(config);
+    this.requests =
+        store
+            .map(GuestStore::requests)
+            .orElseGet(() -> Requests.local(LibvirtMoves.recordsIn(LibvirtMoves.usualDirectory())));
+  }
+
+  /** Work that makes requests, and returns the command's exit code. */
+  @FunctionalInterface
+  interface Work {
+    int run(Requester host) throws IOException, Failure;
+  }
+
+  /** Runs work on this host, and turns its faults into messages. */
+  static int run(Terminal terminal, Work work) throws Failure {
+    if (!OwnDirectory.isRoot()) {
+      throw new Failure(
+          ExitCode.NO_PERMISSION, "only root can move, start or stop guests\nRun this with sudo.");
+    }
+    LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    try {
+      return work.run(new Requester(config, terminal));
+    } catch (ClusterKeyException e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "the command cannot continue: %s\nSee \"leasehold status\", and run this again."
+              .formatted(Reason.of(e)),
+          e);
+    }
+  }
+
+  // ---- requests ----
+
+  /** The daemon of a host, and the name of that host. */
+  record Host(String name, Request.Addressee addressee) {}
+
+  /** Finds the daemon of a host that is alive, and waits a moment for one that is joining. */
+  Host daemonOf(String host) throws IOException, Failure {
+    if (store.isEmpty()) {
+      if (!isHere(host)) {
+        throw new UsageException(
+            "HA is not set up, so this host cannot ask %1$s\nRun this on %1$s."
+                .formatted(Printable.line(host)));
+      }
+      var _ = daemon();
+      return new Host(
+          machine.name(), Request.Addressee.local(machine.id(), HostPorts.clock().wallTime()));
+    }
+    String id = machineOf(host);
+    for (long since = System.nanoTime(); ; pause("host " + host)) {
+      Optional<GuestStore.Offer> offer =
+          facts().liveOffers().stream().filter(it -> it.machine().equals(id)).findFirst();
+      if (offer
+          .flatMap(GuestStore.Offer::obstacle)
+          .equals(Optional.of(FailoverObstacle.NOT_UPGRADED))) {
+        throw new Failure(
+            ExitCode.NO,
+            "host %s has an older Leasehold, which takes no requests\nUpgrade it, or run this there."
+                .formatted(offer.orElseThrow().host()));
+      }
+      if (offer.isPresent()) {
+        return new Host(offer.get().host(), Request.Addressee.of(offer.get()));
+      }
+      if (isOver(since, LIVENESS_INTERVAL)) {
+        throw new Failure(
+            ExitCode.NO,
+            "host %s is offline, or its daemon takes no requests, so nothing was changed\nSee \"leasehold status\"."
+                .formatted(Printable.line(host)));
+      }
+    }
+  }
+
+  /** Makes a request, prints its outcomes as they come, and returns the command's exit code. */
+  int ask(
+      Host host, Request.Kind kind, UUID subject, Optional<String> target, Set<Request.Flag> flags)
+      throws IOException, Failure {
+    Request request =
+        new Request(UUID.randomUUID(), host.addressee(), kind, subject, target, flags);
+    Reply reply = follow(host, request, this::print);
+    if (!request.has(Request.Flag.DRY_RUN)) {
+      awaitEffect();
+    }
+    return exitCode(reply.failure().isEmpty());
+  }
+
+  /** Like {@link #ask}, for the host that runs a guest, or else for this host. */
+  int askItsHost(String guest, Request.Kind kind, Set<Request.Flag> flags)
+      throws IOException, Failure {
+    Optional<UUID> process = processCalled(guest);
+    if (process.isPresent()) {
+      return ask(daemonOf(machine.name()), kind, process.get(), Optional.empty(), flags);
+    }
+    GuestRecord record = requireRecord(guest);
+    return ask(
+        daemonOf(runs(record) ? record.run().host() : machine.name()),
+        kind,
+        record.uuid(),
+        Optional.empty(),
+        flags);
+  }
+
+  /** Makes a request, and returns its final reply. Each new outcome is passed on at once. */
+  Reply follow(Host host, Request request, Consumer<RequestOutcome> shown)
+      throws IOException, Failure {
+    handleSignals();
+    submit(request);
+    Optional<Request> cancellation = Optional.empty();
+    Optional<Reply> last = Optional.empty();
+    long repliedAt = System.nanoTime();
+    long checkedAt = repliedAt;
+    long aliveAt = repliedAt;
+    while (last.filter(Reply::isFinal).isEmpty()) {
+      HostPorts.pause().sleep(POLL);
+      if (isInterrupted() && cancellation.isEmpty()) {
+        cancellation = Optional.of(cancel(host, request));
+      }
+      int count = last.map(it -> it.outcomes().size()).orElse(0);
+      Optional<Reply> reply = replyTo(request).filter(it -> it.outcomes().size() >= count);
+      if (reply.isPresent()) {
+        reply.get().outcomes().stream().skip(count).forEach(shown);
+        last = reply;
+        repliedAt = System.nanoTime();
+      } else if (last.isEmpty()
+          && cancellation.flatMap(this::replyTo).isPresent()
+          && replyTo(request).isEmpty()) {
+        printLine("The request was cancelled before it had begun.");
+        return new Reply(request.id(), List.of(), "", true);
+      }
+      progress(
+          last.map(Reply::progress)
+              .orElse("waiting for host " + host.name() + " to take the request"));
+      if (isOver(checkedAt, LIVENESS_INTERVAL)) {
+        aliveAt = isAlive(host) ? System.nanoTime() : aliveAt;
+        checkedAt = System.nanoTime();
+      }
+      if (isOver(aliveAt, ABSENCE) || isOver(repliedAt, Request.VALIDITY)) {
+        throw unanswered(host, request, last.isPresent());
+      }
+    }
+    terminal.endProgress();
+    return last.orElseThrow();
+  }
+
+  private void submit(Request request) throws IOException {
+    requests.submit(request);
+    awaitEffect(); // This makes this host's daemon look for requests at once.
+  }
+
+  private Request cancel(Host host, Request request) throws IOException, Failure {
+    // The first request may have taken long, and so the cancellation needs a later expiry.
+    Request cancellation =
+        new Request(
+            UUID.randomUUID(),
+            daemonOf(host.name()).addressee(),
+            Request.Kind.CANCEL,
+            request.id(),
+            Optional.empty(),
+            Set.of());
+    submit(cancellation);
+    return cancellation;
+  }
+
+  private Optional<Reply> replyTo(Request request) {
+    try {
+      return requests.replyTo(request);
+    } catch (IOException e) {
+      return Optional.empty(); // The read is repeated, until the command says that it has no reply.
+    }
+  }
+
+  private boolean isAlive(Host host) {
+    try {
+      DaemonReport report = daemon();
+      return host.addressee()
+          .member()
+          .map(it -> FailoverInquiry.isAlive(it, report, config))
+          .orElse(true);
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private Failure unanswered(Host host, Request request, boolean wasTaken) throws IOException {
+    requests.remove(request.id());
+    return new Failure(
+        ExitCode.NO,
+        "the daemon of host %s %s\n\"leasehold guests\" shows what has become of the guests."
+            .formatted(host.name(), wasTaken ? "has stopped replying" : "has not replied"));
+  }
+
+  private static boolean isOver(long since, Duration time) {
+    return System.nanoTime() - since >= time.toNanos();
+  }
+
+  /** Installs the signal handler only once, because two handlers would count one Ctrl-C twice. */
+  private void handleSignals() {
+    if (!handlesSignals) {
+      handlesSignals = true;
+      Signals.handle(this::interrupt);
+    }
+  }
+
+  private void interrupt(int number) {
+    if (number == SIGINT && signal.compareAndSet(0, number)) {
+      terminal.printError(
+          "cancelling: a migration is aborted, and a cold move is completed first\n"
+              + "A second Ctrl-C ends only this command, and the daemon continues.");
+    } else {
+      // A closed terminal is no reason to abort a migration.
+      Runtime.getRuntime().halt(ExitCode.SIGNALLED + number);
+    }
+  }
+
+  boolean isInterrupted() {
+    return signal.get() != 0;
+  }
+
+  int exitCode(boolean hasSucceeded) {
+    return isInterrupted()
+        ? ExitCode.SIGNALLED + signal.get()
+        : (hasSucceeded ? ExitCode.OK : ExitCode.NO).number();
+  }
+
+  // ---- the cluster ----
+
+  boolean isHere(String host) {
+    return machine.name().equalsIgnoreCase(host);
+  }
+
+  /** Returns the UUID of a guest that has a process on this host, given its name or its UUID. */
+  Optional<UUID> processCalled(String guest) {
+    return LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS).stream()
+        .flatMap(name -> GuestFiles.of(name).stream())
+        .filter(it -> it.name().equals(guest) || it.uuid().toString().equals(guest))
+        .map(GuestFiles::uuid)
+        .findFirst();
+  }
+
+  /** Like {@link #recordCalled}, for a guest that has no process on this host. */
+  GuestRecord requireRecord(String guest) throws IOException, Failure {
+    return recordCalled(guest)
+        .orElseThrow(
+            () ->
+                new Failure(
+                    ExitCode.NO_INPUT,
+                    "guest %s does not run on this host, and has no record\nSee \"leasehold guests\", or use virsh on the guest's host."
+                        .formatted(Printable.line(guest))));
+  }
+
+  /** Whether the recorded run of a guest goes on, on a host that is alive. */
+  boolean runs(GuestRecord record) throws IOException {
+    return facts().running().stream().anyMatch(record::isSameRun);
+  }
+
+  /** Reads what is known of all guests and hosts, in a cluster with HA. */
+  FailoverFacts facts() throws IOException {
+    return FailoverInquiry.facts(store.orElseThrow(), config, daemon());
+  }
+
+  /** Returns the id of the machine that has last had a host name, in a cluster with HA. */
+  String machineOf(String host) throws IOException, Failure {
+    if (host.equalsIgnoreCase(machine.name())) {
+      return machine.id();
+    }
+    return store
+        .orElseThrow()
+        .offerOf(host)
+        .map(GuestStore.Offer::machine)
+        .orElseThrow(
+            () ->
+                new Failure(
+                    ExitCode.NO_INPUT,
+                    "no host with HA is called %s\nSee \"leasehold status\"."
+                        .formatted(Printable.line(host))));
+  }
+
+  /**
+   * Reads the record of the guest that the user has given by its name or its UUID.
+   *
+   * @throws Failure if several guests have that name
+   */
+  Optional<GuestRecord> recordCalled(String guest) throws IOException, Failure {
+    List<GuestRecord> all = store.isPresent() ? store.get().records() : List.of();
+    List<GuestRecord> found =
+        all.stream().filter(it -> it.isListed() && it.matchesName(guest)).toList();
+    return found.isEmpty()
+        ? Optional.empty()
+        : Optional.of(GuestsCommand.one(Optional.of(guest), found));
+  }
+
+  /** Prints for how long slow storage will pause guests; false if the pause is short. */
+  boolean announceLongPause() {
+    DaemonReader daemon = new DaemonReader(DaemonSocket.of(System.getenv()), DaemonReader.LIMIT);
+    try {
+      Optional<DaemonSpace> space = daemon.space(new LeaseDirectory(config.diskLeaseDir(), false));
+      Optional<String> warning =
+          space.isPresent()
+              ? MigrationPause.warning(daemon.renewals(space.get()))
+              : Optional.empty();
+      warning.ifPresent(this::printLine);
+      return warning.isPresent();
+    } catch (IOException | SanlockException e) {
+      return false; // The request finds out whether the daemon is there.
+    }
+  }
+
+  void awaitEffect() {
+    VisibleEffect.await(config.diskLeaseDir(), terminal);
+  }
+
+  ThisMachine machine() {
+    return machine;
+  }
+
+  /** Returns the records of guests; empty in a cluster without HA. */
+  Optional<GuestStore> store() {
+    return store;
+  }
+
+  /**
+   * Reads the homes of all guests; empty in a cluster without HA. All hosts count as alive, so that
+   * a drain can be ended before the daemon has joined.
+   */
+  Optional<Homes> homes() throws IOException {
+    return store.isEmpty()
+        ? Optional.empty()
+        : Optional.of(new Homes(FailoverInquiry.facts(store.get(), config, _ -> true)));
+  }
+
+  /**
+   * Asks this host's daemon, several times if need be, because a host that moves guests is busy.
+   */
+  private DaemonReport daemon() throws IOException {
+    LeaseDirectory leases = new LeaseDirectory(config.diskLeaseDir(), false);
+    for (int tries = 0; tries < MAX_INQUIRIES; tries++) {
+      Optional<DaemonReport> report = DaemonInquiry.ask(leases, System.getenv()).joined();
+      if (report.isPresent()) {
+        return report.get();
+      }
+      pause("the daemon of this host");
+    }
+    throw new IOException("the daemon of this host does not answer, or has not joined the cluster");
+  }
+
+  // ---- the terminal ----
+
+  void print(RequestOutcome outcome) {
+    if (outcome.code().severity() == RequestOutcome.Severity.WARNING) {
+      terminal.printError(
+          outcome.message().lines().map(Printable::line).collect(Collectors.joining("\n")));
+    } else {
+      printLine(outcome.message());
+    }
+  }
+
+  private void progress(String line) {
+    if (line.isEmpty()) {
+      return;
+    }
+    if (terminal.showsProgress()) {
+      terminal.progress(Printable.line(line));
+    } else if (!line.equals(lastLine)
+        && System.nanoTime() - lastLineAt >= PROGRESS_INTERVAL.toNanos()) {
+      printLine(line);
+    }
+  }
+
+  void printLine(String line) {
+    lastLine = line;
+    lastLineAt = System.nanoTime();
+    terminal.print(Printable.line(line) + "\n");
+    terminal.flush();
+  }
+
+  /** Pauses for a moment, and shows what is waited for. */
+  void pause(String waitingFor) {
+    progress("waiting for " + waitingFor);
+    HostPorts.pause().sleep(POLL.multipliedBy(2));
+  }
+}

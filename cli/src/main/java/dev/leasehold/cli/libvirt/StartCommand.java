@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Subcommand;
+import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.placement.Placement;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.Request;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.Set;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** {@code leasehold start GUEST [HOST]}: starts a stopped or lost guest on any host. */
+@Command(
+    name = "start",
+    header = "start a guest that is stopped or lost, on any host",
+    description =
+        """
+        Starts a guest that provably runs nowhere, with the checks of a failover, even
+        if it has no HA or its host is dead. Without HOST, it starts on its last host,
+        or else where a failover would put it. Needs root and a cluster with HA.
+        """,
+    footer =
+        """
+          leasehold start web1 kvm2
+              Starts web1 on kvm2.
+        """)
+public final class StartCommand extends Subcommand {
+  @Parameters(index = "0", paramLabel = "GUEST")
+  String guest = "";
+
+  @Parameters(index = "1", arity = "0..1", paramLabel = "HOST")
+  Optional<String> target = Optional.empty();
+
+  @Override
+  public int run(Terminal terminal) throws Failure {
+    return Requester.run(terminal, this::start);
+  }
+
+  private int start(Requester host) throws IOException, Failure {
+    if (host.processCalled(guest).isPresent()) {
+      return runsAlready(host, host.machine().name());
+    }
+    GuestRecord record = host.requireRecord(guest);
+    if (host.runs(record)) {
+      return runsAlready(host, record.run().host());
+    }
+    String chosen = target.isPresent() ? target.get() : choose(record, host.facts());
+    return host.ask(
+        host.daemonOf(chosen), Request.Kind.START, record.uuid(), Optional.empty(), Set.of());
+  }
+
+  private int runsAlready(Requester host, String where) {
+    host.printLine("guest %s is active on %s already".formatted(guest, where));
+    return host.exitCode(target.map(where::equalsIgnoreCase).orElse(true));
+  }
+
+  private static String choose(GuestRecord record, FailoverFacts facts) throws Failure {
+    Placement.Choice choice = new Placement(facts).forStart(record);
+    if (choice.target().isEmpty()) {
+      throw new Failure(
+          ExitCode.NO,
+          "no host can start guest %s: %s"
+              .formatted(
+                  record.guest().name(),
+                  Printable.line(choice.obstacle().orElseThrow().message())));
+    }
+    return choice.target().get().host();
+  }
+}

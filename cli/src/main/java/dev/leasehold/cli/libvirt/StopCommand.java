@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Subcommand;
+import dev.leasehold.ha.record.Request;
+import java.util.Set;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code leasehold stop GUEST}: shuts a guest down, wherever it runs. */
+@Command(
+    name = "stop",
+    header = "shut a guest down, wherever it runs",
+    description =
+        """
+        Asks the guest to shut down, and waits up to five minutes for that. No host
+        restarts it afterwards. For a guest that is lost and provably runs nowhere,
+        this cancels the failover. Needs root.
+        """,
+    footer =
+        """
+          leasehold stop web1
+              Shuts web1 down.
+        """)
+public final class StopCommand extends Subcommand {
+  @Option(names = "--force", description = "Destroy the guest, as a power cut would.")
+  boolean force;
+
+  @Parameters(index = "0", paramLabel = "GUEST")
+  String guest = "";
+
+  @Override
+  public int run(Terminal terminal) throws Failure {
+    Set<Request.Flag> flags = force ? Set.of(Request.Flag.FORCE) : Set.of();
+    return Requester.run(terminal, host -> host.askItsHost(guest, Request.Kind.STOP, flags));
+  }
+}

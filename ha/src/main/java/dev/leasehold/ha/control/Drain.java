@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import dev.leasehold.ha.record.Request;
+import dev.leasehold.ha.record.RequestOutcome;
+import dev.leasehold.ha.record.RequestOutcome.Code;
+import dev.leasehold.run.local.RunRecord.Phase;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Begins a {@link Move} for each guest that a request is about, also for those that arrive
+ * meanwhile, and waits until all moves have ended (docs/guide/maintenance.md).
+ */
+final class Drain extends Operation {
+  private final MovePlanner planner = new MovePlanner(this);
+
+  Drain(Job job) {
+    super(job, Request.ALL_GUESTS);
+  }
+
+  @Override
+  String name() {
+    return "of the drain";
+  }
+
+  @Override
+  Optional<RequestOutcome> carryOut() throws IOException {
+    // A guest may be on its way here from a host that has not yet seen that this one is drained.
+    var _ = freshSnapshot();
+    boolean isDrain = job.request().kind() == Request.Kind.DRAIN;
+    do {
+      proceed("");
+      if (isDrain && isEnded()) {
+        job.cancel();
+      }
+      if (isDrain || job.moves().findAny().isEmpty()) {
+        beginMoves();
+      }
+      job.moves().forEach(Move::reportLateDeath);
+      ports.tasks().sleep(POLL);
+    } while (job.moves().anyMatch(it -> it.phase() != Phase.ENDED)
+        || (isDrain && !untried().isEmpty()));
+    job.moves().forEach(Move::reportLateDeath);
+    if (!isDrain) {
+      return job.moves().findAny().isPresent()
+          ? Optional.empty()
+          : Optional.of(
+              Code.STAYS.of(
+                  job.desk().controllerOf(job.request().subject()).name(),
+                  job.isCancelled() ? "its move was cancelled" : "it does not run on " + here()));
+    }
+    List<String> staying =
+        planner.chosenGuests().stream().map(it -> it.guest().name()).sorted().toList();
+    return Optional.of(
+        staying.isEmpty()
+            ? Code.HOST_EMPTY.of(here())
+            : Code.HOST_NOT_EMPTY.of(here(), String.join(", ", staying)));
+  }
+
+  /** Whether an administrator has ended the drain of this host. */
+  private boolean isEnded() {
+    return !job.isCancelled()
+        && ports.records().isPresent()
+        && job.desk()
+            .cluster()
+            .last()
+            .filter(it -> !it.facts().policyOf(ports.settings().machine()).drained())
+            .isPresent();
+  }
+
+  private List<GuestProcess> untried() {
+    return planner.chosenGuests().stream()
+        .filter(_ -> !job.isCancelled())
+        .filter(guest -> job.moves().noneMatch(it -> it.uuid.equals(guest.guest().uuid())))
+        .toList();
+  }
+
+  private void beginMoves() throws IOException {
+    for (GuestProcess guest : untried()) {
+      job.begin(new Move(job, guest.guest(), guest.id(), guest.memory()));
+    }
+  }
+}

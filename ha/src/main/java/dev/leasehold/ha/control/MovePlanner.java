@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import dev.leasehold.cluster.Liveness;
+import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.placement.MovePlan;
+import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.Request;
+import dev.leasehold.ha.record.RequestOutcome.Code;
+import dev.leasehold.libvirt.leases.Guest;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Collects what a {@link MovePlan} depends on, and waits a while for obstacles that may vanish.
+ * Only the task of its operation uses an instance, which blocks on storage and on libvirt.
+ */
+record MovePlanner(Operation operation) {
+  /** How long a guest waits until the other hosts have checked it. */
+  private static final Duration PENDING = Duration.ofSeconds(15);
+
+  /** The facts of a cluster without HA, which has no records, offers or policies. */
+  private static final FailoverFacts NO_FACTS =
+      new FailoverFacts(List.of(), List.of(), Map.of(), _ -> false, _ -> 0, Instant.EPOCH);
+
+  /** Returns the facts of a snapshot, in which only a host that renews its lease is alive. */
+  static FailoverFacts liveFacts(Optional<ClusterSnapshot> snapshot) {
+    return snapshot
+        .map(
+            it ->
+                new FailoverFacts(
+                    it.facts().records(),
+                    it.facts().offers(),
+                    it.facts().policies(),
+                    host -> it.hosts().liveness(host).isLive(),
+                    it.facts().rank(),
+                    it.facts().now()))
+        .orElse(NO_FACTS);
+  }
+
+  /**
+   * Returns the processes that the request is about. They come in the order of a failover, so that
+   * the most important guests get the free memory.
+   */
+  List<GuestProcess> chosenGuests() {
+    Request request = operation.job.request();
+    RequestDesk desk = operation.job.desk();
+    return desk.processes().stream()
+        .filter(
+            it ->
+                request.kind() == Request.Kind.DRAIN || it.guest().uuid().equals(request.subject()))
+        .sorted(
+            Comparator.<GuestProcess, Boolean>comparing(
+                    it -> desk.controllerOf(it.guest().uuid()).record().isEmpty())
+                .thenComparingInt(
+                    it -> operation.ports.settings().restarts().rank(it.guest().name()))
+                .thenComparing(it -> it.guest().name()))
+        .toList();
+  }
+
+  /**
+   * Returns a step for each guest, in their order.
+   *
+   * @param excluded the names of the hosts that are not to be chosen
+   * @param failure see {@link MovePlan#next}
+   */
+  List<MovePlan.Step> plan(
+      List<GuestProcess> guests, Set<String> excluded, Optional<String> failure)
+      throws IOException {
+    return plan(guests, operation.job.request().target(), excluded, failure);
+  }
+
+  /** Plans a cold move once more, for the host that was chosen. */
+  MovePlan.Step planAgain(GuestProcess guest, MovePlan.MoveCold move) throws IOException {
+    return plan(List.of(guest), Optional.of(move.host()), Set.of(), Optional.of(move.cause()))
+        .getFirst();
+  }
+
+  private List<MovePlan.Step> plan(
+      List<GuestProcess> guests,
+      Optional<String> target,
+      Set<String> excluded,
+      Optional<String> failure)
+      throws IOException {
+    long since = operation.ports.nanos();
+    while (true) {
+      Optional<ClusterSnapshot> snapshot = operation.freshSnapshot();
+      FailoverFacts facts = liveFacts(snapshot);
+      MovePlan plan = new MovePlan(choices(facts, target, excluded), facts, promisedMemory());
+      List<MovePlan.Step> steps = new ArrayList<>();
+      for (GuestProcess guest : guests) {
+        operation.proceed("examining guest " + guest.guest().name());
+        steps.add(
+            operation
+                .moves()
+                .mobility(guest.guest())
+                .map(it -> plan.next(guest.guest(), guest.memory(), it, failure))
+                .orElse(
+                    new MovePlan.Stay(
+                        Optional.empty(), "it has just ended or was restarted", false)));
+      }
+      // After a stall, the other hosts look overdue until this host has read their renewals.
+      boolean isAnyOverdue =
+          snapshot.stream()
+              .flatMap(it -> it.hosts().all().values().stream())
+              .anyMatch(Liveness::isOverdue);
+      boolean isPending =
+          steps.stream()
+              .anyMatch(
+                  it -> it instanceof MovePlan.Stay stay && (stay.isPending() || isAnyOverdue));
+      if (!isPending || operation.isOver(since, PENDING) || operation.job.isCancelled()) {
+        return steps;
+      }
+      operation.proceed("waiting for the other hosts to check the guests");
+      operation.ports.tasks().sleep(Operation.POLL);
+    }
+  }
+
+  private MovePlan.Choices choices(
+      FailoverFacts facts, Optional<String> target, Set<String> excluded) throws IOException {
+    Request request = operation.job.request();
+    String machine = operation.ports.settings().machine();
+    MovePlan.Way way =
+        request.has(Request.Flag.RESTART)
+            ? MovePlan.Way.COLD
+            : request.has(Request.Flag.COLD) ? MovePlan.Way.LIVE_OR_COLD : MovePlan.Way.LIVE;
+    List<String> takers =
+        facts.liveOffers().stream()
+            .filter(it -> !it.machine().equals(machine) && it.obstacle().isEmpty())
+            .filter(it -> !facts.policyOf(it.machine()).drained())
+            .map(GuestStore.Offer::host)
+            .toList();
+    List<String> unconnected =
+        way == MovePlan.Way.COLD ? List.of() : unconnected(target.map(List::of).orElse(takers));
+    return new MovePlan.Choices(machine, target, excluded, unconnected, way);
+  }
+
+  /** Returns those hosts to which a migration cannot connect. A job tries each host once. */
+  private List<String> unconnected(List<String> hosts) throws IOException {
+    Job job = operation.job;
+    List<String> untried = hosts.stream().filter(it -> !job.connections().containsKey(it)).toList();
+    if (!untried.isEmpty()) {
+      operation.proceed("trying the connection to " + String.join(", ", untried));
+      for (GuestMoves.Connection tried :
+          operation.moves().connect(untried, job.request().kind() == Request.Kind.DRAIN)) {
+        job.connections().put(tried.host(), tried.works());
+        tried.faults().forEach(job::add);
+      }
+    }
+    return hosts.stream().filter(it -> !job.connections().getOrDefault(it, false)).toList();
+  }
+
+  /** Returns for each host name the MiB of the moved guests that no record counts there. */
+  private Map<String, Long> promisedMemory() {
+    Map<String, Long> promised = new HashMap<>();
+    Stream.concat(operation.job.operations().stream(), operation.job.desk().unfinished())
+        .distinct()
+        .filter(it -> !it.equals(operation))
+        .forEach(
+            it -> {
+              if (it instanceof Move move) {
+                move.addPromisedMemory(promised);
+              }
+            });
+    return promised;
+  }
+
+  /** Warns if a guest could not come back from the host to which it is to migrate. */
+  void warnOfNoReturn(Guest guest, String host) {
+    operation
+        .moves()
+        .obstacleToReturn(guest.uuid(), host)
+        .map(it -> Code.NO_RETURN.of(guest.name(), host, operation.here(), it))
+        .ifPresent(operation.job::add);
+  }
+}

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.ha.control.GuestMoves;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.FailoverObstacle;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecords;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.Namesake;
+import dev.leasehold.ha.record.UnfitReason;
+import dev.leasehold.libvirt.client.Libvirt;
+import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.client.Virsh;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.ondisk.ShellWord;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/**
+ * Moves the definition of a stopped guest to this host, even from a dead host. The methods block on
+ * storage and on libvirt.
+ *
+ * @param state this host's state directory
+ */
+record GuestFetcher(LeaseholdConfig config, Libvirt libvirt, Path state, GuestRecords store) {
+  /** See {@link GuestMoves#obstacleToFetch}. Changes nothing. */
+  Optional<String> obstacle(RecordWithArchive kept, boolean isItsHostAlive) throws IOException {
+    GuestRecord record = kept.record();
+    Optional<String> xml = StartPlan.persistentIn(kept.archive());
+    Optional<String> behind = isItsHostAlive ? leftBehind(kept) : Optional.empty();
+    Optional<String> obstacle =
+        behind
+            .map(it -> "it has " + it + "; start it there, and then migrate it")
+            .or(() -> obstacleHere(record, xml));
+    Optional<Namesake> namesake = new HostInventory().namesakeOf(record);
+    return obstacle.isPresent() || namesake.isEmpty()
+        ? obstacle
+        : namesake.get().readObstacle(store).map(FailoverObstacle::message);
+  }
+
+  /**
+   * Asks the guest's host for what a move would leave there. That is saved memory, or snapshots
+   * that the record lacks because they were taken after the guest's last run.
+   */
+  private Optional<String> leftBehind(RecordWithArchive kept) throws IOException {
+    GuestRecord record = kept.record();
+    List<String> recorded = kept.archive().snapshots().names();
+    Virsh there = Virsh.at(config.maintenance().uriOf(record.run().host()));
+    try {
+      if (there.hasSavedMemory(record.uuid())) {
+        return Optional.of("saved memory there");
+      }
+      return recorded.containsAll(there.snapshotNames(record.uuid()))
+          ? Optional.empty()
+          : Optional.of("snapshots there that its record lacks");
+    } catch (LibvirtException e) {
+      return Optional.empty(); // That host keeps a copy of the list, and saved memory for 30 days.
+    }
+  }
+
+  private Optional<String> obstacleHere(GuestRecord record, Optional<String> xml) {
+    Optional<Domain> domain =
+        xml.flatMap(it -> GuestFiles.parse(it.getBytes(StandardCharsets.UTF_8)));
+    if (domain.isEmpty()) {
+      return Optional.of(
+          "it ran there without a persistent definition; to define it here: leasehold guests %s --xml | virsh define /dev/stdin"
+              .formatted(ShellWord.of(record.guest().name())));
+    }
+    return record
+        .guest()
+        .unfit()
+        .map(UnfitReason::message)
+        .or(
+            () ->
+                Optional.of("it has " + record.guest().bound())
+                    .filter(_ -> !record.guest().bound().isEmpty()))
+        .or(() -> new DiskSuccession(record).refusalOfArchived(domain.get()))
+        .or(
+            () ->
+                new DiskIdentities(Path.of(config.diskLeaseDir()))
+                    .refusal(record.withDisksOf(domain.get()), domain.get(), false));
+  }
+
+  /** See {@link GuestMoves#fetch}. */
+  Definition.Local define(
+      RecordWithArchive kept, boolean isItsHostAlive, Instant now, Consumer<String> notice)
+      throws IOException {
+    String xml = StartPlan.persistentIn(kept.archive()).orElseThrow();
+    GuestRecord record = kept.record();
+    String name = record.guest().name();
+    Destination here = new Destination(libvirt);
+    Destination.activateVolumes(record);
+    here.refreshPools(xml);
+    OldDefinitions old = new OldDefinitions(libvirt, state);
+    old.putNamesakeAside(record, store, now).ifPresent(notice);
+    old.keepBeforeReplacing(name).map(ReplacedFile::message).ifPresent(notice);
+    libvirt.define(xml);
+    // A guest whose failover was held back gets its autostart when a person has started it.
+    libvirt.setAutostart(record.uuid(), record.guest().autostart() && !record.wantsFailover());
+    here.listSnapshots(kept).ifPresent(notice);
+    if (isItsHostAlive) {
+      // Without the checkpoints, the next backup is a full one at worst.
+      var _ =
+          here.copyCheckpoints(
+              record.uuid(), Virsh.at(config.maintenance().uriOf(record.run().host())));
+    }
+    return DefinitionFiles.read(record.uuid(), name)
+        .orElseThrow(() -> new IOException("libvirt has not written " + GuestFiles.defined(name)));
+  }
+}

@@ -1,0 +1,269 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import dev.leasehold.cluster.config.MaintenanceSettings;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Topic;
+import dev.leasehold.linux.SystemProgram;
+import dev.leasehold.ondisk.ShellWord;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Gatherers;
+import java.util.stream.Stream;
+
+/**
+ * Tries the two connections that a migration needs, and says how to mend them: the connection to
+ * the destination's libvirt, and the one that carries the guest's memory. No attempt asks for a
+ * password or about a host key, and each has a deadline. Thread-safe.
+ *
+ * <p>The names of hosts must come from the user or from sealed records, because any other name on
+ * the storage may be forged.
+ */
+public final class HostConnections {
+  /** The exit code by which ssh says that it had no connection, or has lost it. */
+  public static final int SSH_FAILED = 255;
+
+  private static final int LIMIT_SECONDS = 30;
+
+  /**
+   * How many hosts are tried at once. Each of them logs in to this host, and sshd drops logins when
+   * ten are under way.
+   */
+  private static final int MAX_PARALLEL = 8;
+
+  private static final int TIMED_OUT = 124;
+  private static final int NO_ADDRESS = 10;
+  private static final int PORTS_CLOSED = 11;
+
+  /**
+   * Tries libvirt's migration ports on the host {@code $0}. Nothing listens there between
+   * migrations, so a refusal shows that no firewall drops the packets. The last port is tried
+   * first, because an arriving guest may be listening on the first one.
+   */
+  private static final String TRY_PORTS =
+      """
+      all=$(getent ahosts "$0" | grep STREAM | cut -d ' ' -f 1 | grep -Ev '^(127[.]|::1$)') || exit 10
+      for port in 49215 49152; do for address in $all; do
+        said=$(timeout 4 bash -c ': </dev/tcp/$0/$1' "$address" $port 2>&1)
+        case $?$said in 124* | *'No route'* | *unreachable* | *denied*) ;; *) exit 0 ;; esac
+      done; done
+      exit 11
+      """;
+
+  private static final Pattern OVER_SSH =
+      Pattern.compile(
+          "qemu\\+(?:lib)?ssh2?://(?<login>(?:(?<user>\\w[\\w.-]*)@)?(?<host>\\w[\\w.-]*)(?::(?<port>\\d+))?)/.*");
+
+  /** The words by which libvirt, QEMU and ssh say that a connection has failed. */
+  private static final Pattern CONNECTION_FAULT =
+      Pattern.compile(
+          "(?i)(no|lost) connection|(unable|failed) to connect|connection (refused|reset|timed"
+              + " out|closed)|(unable to|could not) resolve|address resolution|resolved to"
+              + " localhost|no route to|is unreachable|broken pipe|(write to|read from)"
+              + " socket|channel error|unused port|\\bTLS\\b|certificate");
+
+  /**
+   * What is wrong between this host and another one.
+   *
+   * @param outward why no guest can migrate to that host
+   * @param back why no guest can migrate from that host to this one, as far as ssh could ask there
+   */
+  public record Attempt(String host, Optional<Problem> outward, Optional<Problem> back) {
+    /** Returns the problems of both directions. */
+    public Stream<Problem> problems() {
+      return Stream.concat(outward.stream(), back.stream());
+    }
+  }
+
+  /** The exit code of a program, and the lines of both its outputs. */
+  private record Outcome(int code, List<String> lines) {}
+
+  private final MaintenanceSettings settings;
+  private final String here;
+  private final SystemProgram programs;
+
+  /** Prepares the attempts of this host, whose name is {@code here}. */
+  public HostConnections(MaintenanceSettings settings, String here) {
+    this(settings, here, SystemProgram.within(3 * LIMIT_SECONDS));
+  }
+
+  HostConnections(MaintenanceSettings settings, String here, SystemProgram programs) {
+    this.settings = settings;
+    this.here = here;
+    this.programs = programs;
+  }
+
+  /** Whether the error of a migration blames a connection, and not the guest. */
+  static boolean isBlamedBy(String error) {
+    return CONNECTION_FAULT.matcher(error).find();
+  }
+
+  /** Tries the connections to some hosts in parallel, and on request also those back from them. */
+  public List<Attempt> attempt(List<String> hosts, boolean bothWays) {
+    return hosts.stream()
+        .distinct()
+        .gather(Gatherers.mapConcurrent(MAX_PARALLEL, host -> attemptOne(host, bothWays)))
+        .toList();
+  }
+
+  private Attempt attemptOne(String host, boolean bothWays) {
+    // Another user's login would not show what root can do on that host.
+    boolean asksThere =
+        bothWays && sshUri(host).filter(it -> userOf(it).equals("root")).isPresent();
+    return new Attempt(host, fault(here, host), asksThere ? fault(host, here) : Optional.empty());
+  }
+
+  private Optional<Problem> fault(String from, String to) {
+    String uri = settings.uriOf(to);
+    // Without no_tty, ssh would try empty passwords, which can lock the account.
+    String batch = sshUri(to).isEmpty() ? "" : (uri.contains("?") ? "&" : "?") + "no_tty=1";
+    Outcome answer = run(from, "virsh", "--quiet", "--connect", uri + batch, "hostname");
+    if (answer.code() == 0) {
+      return answer.lines().reversed().stream()
+          .filter(ShellWord::isHost)
+          .findFirst()
+          .flatMap(name -> dataFault(from, to, name));
+    }
+    if (answer.code() == SSH_FAILED && !from.equals(here)) {
+      return Optional.empty();
+    }
+    String error =
+        answer.code() == TIMED_OUT || answer.lines().isEmpty()
+            ? "no answer within " + LIMIT_SECONDS + " s"
+            : answer
+                .lines()
+                .getLast()
+                .replaceAll("^error: (Cannot recv data: )?|: Connection reset by peer$", "");
+    return Optional.of(
+        Topic.LIBVIRT.warning(
+            "libvirt on host %s cannot be reached from %s, so no guest can migrate that way: %s"
+                .formatted(to, from, error),
+            remedy(from, to, String.join(" ", answer.lines()))));
+  }
+
+  private String remedy(String from, String to, String error) {
+    String uri = settings.uriOf(to);
+    if (error.contains(" resolve ")) {
+      return "check the host's name; if it is right, "
+          + addAddress(from, to, uri.replaceFirst(".*?://(?:[^@/]*@)?([^:/]*).*", "$1"));
+    }
+    Optional<Matcher> ssh = sshUri(to);
+    if (ssh.isPresent()) {
+      String host = ssh.get().group("host");
+      String port = ssh.get().group("port");
+      String login = (port == null ? "" : "-p " + port + " ") + userOf(ssh.get()) + "@" + host;
+      if (error.contains("IDENTIFICATION HAS CHANGED")) {
+        return "only if you know why the host key of %s has changed, run on %s: ssh-keygen -R %s; ssh %s true"
+            .formatted(
+                to, from, ShellWord.of(port == null ? host : "[" + host + "]:" + port), login);
+      }
+      if (error.contains("Host key verification failed") || error.contains("Permission denied (")) {
+        return ("run as root on %s: ls ~/.ssh/id_*.pub || ssh-keygen -t ed25519 -N '' -f"
+                + " ~/.ssh/id_ed25519; ssh-copy-id %s # if %s takes no password, append that"
+                + " .pub file to ~/.ssh/authorized_keys there")
+            .formatted(from, login, to);
+      }
+    }
+    return "start %s on %s and open its port, or change migrate_uri, until this works for root on %s: virsh -c %s hostname"
+        .formatted(ssh.isPresent() ? "libvirt and sshd" : "libvirt", to, from, ShellWord.of(uri));
+  }
+
+  private static String addAddress(String from, String to, String name) {
+    return "run on %s, with the address of %s: echo ADDRESS %s >>/etc/hosts"
+        .formatted(from, to, ShellWord.of(name));
+  }
+
+  /**
+   * Tries the connection for a guest's memory, unless the site has chosen its own way for that.
+   *
+   * @param name the name that the destination's libvirt has for its host, and gives to the source
+   */
+  private Optional<Problem> dataFault(String from, String to, String name) {
+    if (settings.migrateOptions().stream().anyMatch(it -> it.matches("--(migrateuri|tunnel).*"))) {
+      return Optional.empty();
+    }
+    int code = run(from, "sh", "-c", TRY_PORTS, name).code();
+    if ((code != NO_ADDRESS && code != PORTS_CLOSED) || hasOwnAddressOrPorts(to)) {
+      return Optional.empty();
+    }
+    String lead = "no guest can migrate from %s to %s, because ".formatted(from, to);
+    if (code == PORTS_CLOSED) {
+      return Optional.of(
+          Topic.LIBVIRT.warning(
+              lead + "the TCP ports 49152 to 49215 of " + name + " cannot be reached",
+              "run on %s: firewall-cmd --add-port=49152-49215/tcp; firewall-cmd --permanent --add-port=49152-49215/tcp # or: ufw allow 49152:49215/tcp"
+                  .formatted(to)));
+    }
+    return Optional.of(
+        Topic.LIBVIRT.warning(
+            lead
+                + "%s calls itself %s, which %s resolves to no address, or to a loopback address"
+                    .formatted(to, name, from),
+            name.startsWith("localhost")
+                ? "run on %s: hostnamectl set-hostname %s".formatted(to, ShellWord.of(to))
+                : addAddress(from, to, name)));
+  }
+
+  /**
+   * Whether a host's libvirt is configured with its own migration address or ports. If ssh cannot
+   * ask the host, that host is assumed to be configured like this one.
+   */
+  private boolean hasOwnAddressOrPorts(String host) {
+    int code =
+        run(host, "grep", "-Eq", "^\\s*migration_(host|port_min)", "/etc/libvirt/qemu.conf").code();
+    return code == 0 || (code != 1 && !host.equals(here) && hasOwnAddressOrPorts(here));
+  }
+
+  /**
+   * Returns the command line that runs a command on another host without asking any question; empty
+   * if {@code migrate_uri} does not use ssh.
+   */
+  public Optional<List<String>> bySsh(String host, List<String> command) {
+    return sshUri(host)
+        .map(
+            uri ->
+                List.of(
+                    "ssh",
+                    "-T",
+                    "-x",
+                    "-oBatchMode=yes",
+                    "-oConnectTimeout=" + LIMIT_SECONDS,
+                    "-oServerAliveInterval=" + LIMIT_SECONDS,
+                    "ssh://" + uri.group("login"),
+                    command.stream().map(ShellWord::of).collect(Collectors.joining(" "))));
+  }
+
+  private Optional<Matcher> sshUri(String host) {
+    return Optional.of(OVER_SSH.matcher(settings.uriOf(host))).filter(Matcher::matches);
+  }
+
+  private static String userOf(Matcher uri) {
+    return Optional.ofNullable(uri.group("user")).orElse("root");
+  }
+
+  /** Runs a program on this host or on another one, in a session that has no terminal. */
+  private Outcome run(String host, String... program) {
+    List<String> limited =
+        new ArrayList<>(List.of("env", "LC_ALL=C", "timeout", "" + LIMIT_SECONDS));
+    limited.addAll(List.of(program));
+    Optional<List<String>> command =
+        host.equals(here) ? Optional.of(limited) : bySsh(host, limited);
+    if (command.isEmpty()) {
+      return new Outcome(SSH_FAILED, List.of());
+    }
+    String script = "setsid -w timeout -k 1 $0 \"$@\" 2>&1; printf '\\n%s\\n' $?";
+    List<String> all = new ArrayList<>(List.of("sh", "-c", script, "" + 2 * LIMIT_SECONDS));
+    all.addAll(command.get());
+    List<String> lines =
+        programs.run(all.toArray(String[]::new)).orElse(List.of()).stream()
+            .filter(line -> !line.isBlank())
+            .toList();
+    return lines.isEmpty() || !lines.getLast().matches("\\d{1,3}")
+        ? new Outcome(TIMED_OUT, List.of())
+        : new Outcome(Integer.parseInt(lines.getLast()), lines.subList(0, lines.size() - 1));
+  }
+}

@@ -1,0 +1,379 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.placement;
+
+import dev.leasehold.ha.placement.Mobility.Limit;
+import dev.leasehold.ha.placement.Placement.Choice;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.RunId;
+import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.ondisk.ShellWord;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+
+/**
+ * Decides for one guest after the other whether it migrates, moves cold or stays, and to which host
+ * it goes. A dry run prints these decisions, and a drain carries them out.
+ *
+ * <p>A guest with a record is placed as in a failover ({@link Placement}). A guest without a
+ * record, such as a guest without leases, goes to the host with the most free memory. Does no I/O
+ * of its own. Not thread-safe.
+ */
+public final class MovePlan {
+  /** What is to happen to one guest. */
+  public sealed interface Step {}
+
+  /**
+   * The guest migrates while it runs.
+   *
+   * @param proviso a clause for the dry run that says why libvirt may refuse the migration
+   * @param warning says that the host, which the user has named, has no room for the guest
+   */
+  public record Migrate(String host, Optional<String> proviso, Optional<String> warning)
+      implements Step {}
+
+  /**
+   * The guest is shut down, and another host starts it.
+   *
+   * @param cause why it does not migrate
+   * @param record the record from which that host starts it
+   * @param ejects whether that host starts it without one of its CDs
+   */
+  public record MoveCold(String host, String cause, GuestRecord record, boolean ejects)
+      implements Step {
+    /** Returns a clause about what the guest does not get; the empty string if it gets all. */
+    public String loss() {
+      return ejects ? " with an empty CD drive" : "";
+    }
+  }
+
+  /**
+   * The guest keeps running here.
+   *
+   * @param noMigration why the guest does not migrate; present if {@code obstacle} only says why it
+   *     is not moved cold either
+   * @param isPending whether the obstacle may vanish within seconds
+   */
+  public record Stay(Optional<String> noMigration, String obstacle, boolean isPending)
+      implements Step {
+    /** Returns both causes as a clause for people. */
+    public String message() {
+      return noMigration.map(cause -> cause + "; it cannot be moved cold: ").orElse("") + obstacle;
+    }
+  }
+
+  /** How the user allows guests to move. */
+  public enum Way {
+    LIVE,
+    /** A guest moves cold if it cannot migrate, but never only because a connection fails. */
+    LIVE_OR_COLD,
+    /** All guests move cold, through the storage. */
+    COLD
+  }
+
+  /**
+   * What the user has asked for.
+   *
+   * @param machine the id of the host that is drained
+   * @param target the only host that is to get guests, if the user has named one
+   * @param excluded the names of the hosts that are not to be chosen
+   * @param unconnected the names of the hosts to which a migration cannot connect. They get no
+   *     guest. No guest moves cold meanwhile, because it might migrate to one of them
+   */
+  public record Choices(
+      String machine,
+      Optional<String> target,
+      Set<String> excluded,
+      List<String> unconnected,
+      Way way) {
+    boolean allows(String host) {
+      return !excluded.contains(host)
+          && unconnected.stream().noneMatch(host::equalsIgnoreCase)
+          && target.map(host::equalsIgnoreCase).orElse(true);
+    }
+
+    String connectionFault() {
+      return "the connection to "
+          + String.join(", ", unconnected)
+          + " fails; mend it, or add --restart to shut the guest down and start it on another host";
+    }
+  }
+
+  private final Choices request;
+  private final FailoverFacts facts;
+  private final Placement.Round round;
+
+  /**
+   * The host that the user has named, if it has published no offer. Only the user can name such a
+   * host, because any other name on the storage may be forged.
+   */
+  private final Optional<String> unknownTarget;
+
+  /**
+   * Prepares the decisions.
+   *
+   * @param all has no records and no offers in a cluster without HA
+   * @param unpublished for each host name, the MiB of moved guests that no record counts there, and
+   *     that the host's offer may not count yet
+   */
+  public MovePlan(Choices request, FailoverFacts all, Map<String, Long> unpublished) {
+    List<Offer> offers =
+        all.offers().stream()
+            .filter(it -> it.machine().equals(request.machine()) || request.allows(it.host()))
+            .map(offer -> minusArrivals(offer, all, unpublished.getOrDefault(offer.host(), 0L)))
+            .toList();
+    this.request = request;
+    this.facts =
+        new FailoverFacts(
+            all.records(), offers, all.policies(), all.isAlive(), all.rank(), all.now());
+    this.round = new Placement(facts).newRound();
+    this.unknownTarget =
+        request
+            .target()
+            .filter(request::allows)
+            .filter(host -> offers.stream().noneMatch(it -> it.host().equalsIgnoreCase(host)));
+  }
+
+  /**
+   * Subtracts from a host's room the guests that any drain has brought to it since it published its
+   * offer.
+   */
+  private static Offer minusArrivals(Offer offer, FailoverFacts facts, long unpublished) {
+    long recorded =
+        facts.running().stream()
+            .filter(guest -> guest.run().machine().equals(offer.machine()))
+            .mapToLong(guest -> guest.guest().memory())
+            .sum();
+    long arrived = Math.max(0, recorded + unpublished - offer.room().committed());
+    return offer.withRoom(offer.room().less(arrived, Optional.empty()));
+  }
+
+  /** Returns the record of a guest's present run on a machine, if it has one. */
+  private static Optional<GuestRecord> recordOf(Guest guest, FailoverFacts facts, String machine) {
+    return facts.running().stream()
+        .filter(it -> it.uuid().equals(guest.uuid()) && it.isOf(machine, RunId.ofPid(guest.pid())))
+        .findAny();
+  }
+
+  /**
+   * Decides about the next guest. If the guest is to leave, its memory is reserved on its new host.
+   *
+   * @param memory the guest's memory in MiB
+   * @param failure why the guest does not migrate, if that is known already
+   */
+  public Step next(Guest guest, long memory, Mobility mobility, Optional<String> failure) {
+    Optional<GuestRecord> record = recordOf(guest, facts, request.machine());
+    Optional<String> obstacle =
+        mobility
+            .obstacleToAnyMove()
+            .or(
+                () ->
+                    record
+                        .map(it -> it.guest().bound())
+                        .filter(it -> !it.isEmpty())
+                        .map("it has "::concat));
+    if (obstacle.isPresent()) {
+      return new Stay(failure, obstacle.get(), false);
+    }
+    if (!request.unconnected().isEmpty()
+        && round.offers().stream().allMatch(it -> it.machine().equals(request.machine()))) {
+      return new Stay(failure, request.connectionFault(), false);
+    }
+    Optional<String> cause =
+        failure
+            .or(
+                () ->
+                    Optional.of("you have asked for a restart")
+                        .filter(_ -> request.way() == Way.COLD))
+            .or(mobility::obstacleToMigration);
+    if (record.isEmpty() || unknownTarget.isPresent()) {
+      cause = cause.or(() -> mobility.obstacleOfSnapshots(Optional.empty()));
+    }
+    if (unknownTarget.isPresent()) {
+      return toUnknownHost(memory, mobility, record.isPresent(), cause, unknownTarget.get());
+    }
+    return record.isPresent()
+        ? withRecord(record.get(), mobility, cause)
+        : withoutRecord(memory, mobility, cause);
+  }
+
+  /**
+   * Returns the MiB that a guest's target must have left. A user who names the target of a live
+   * migration only gets a warning.
+   */
+  private long needed(long memory, Optional<String> noMigration) {
+    return request.target().isPresent() && noMigration.isEmpty() ? 0 : memory;
+  }
+
+  private Optional<String> overfills(String host, long memory) {
+    return round.offers().stream()
+        .filter(it -> request.target().isPresent() && it.host().equals(host))
+        .findFirst()
+        .flatMap(it -> it.room().lacks(memory, Optional.empty()))
+        .map(it -> "that overcommits the memory of %s: %s".formatted(host, it.cause()));
+  }
+
+  // ---- guests with records, which the other hosts have checked ----
+
+  private Step withRecord(GuestRecord record, Mobility mobility, Optional<String> noMigration) {
+    Predicate<Offer> mayBeTried =
+        host -> noMigration.isEmpty() || host.verdicts().doubt(record).isEmpty();
+    long needed = needed(record.guest().memory(), noMigration);
+    Choice best =
+        round.choose(record, needed, mayBeTried.and(host -> !host.verdicts().ejects(record)));
+    Choice choice = best.target().isPresent() ? best : round.choose(record, needed, _ -> true);
+    if (choice.target().isEmpty() || (best.target().isEmpty() && best.isPending())) {
+      // A host that has yet to check the guest may have the CD that the others lack.
+      return new Stay(
+          noMigration,
+          best.obstacle().orElseThrow().message(),
+          best.isPending() || isTargetJoining());
+    }
+    String host = choice.target().get().host();
+    Optional<String> deadLink = choice.target().get().verdicts().deadLink(record);
+    boolean isConnectedHere =
+        facts.offerOf(request.machine()).flatMap(it -> it.verdicts().deadLink(record)).isEmpty();
+    if (deadLink.isPresent() && isConnectedHere && request.target().isEmpty()) {
+      return new Stay(
+          noMigration,
+          "%s has no carrier on %s; to move the guest there all the same: leasehold migrate %s %2$s"
+              .formatted(deadLink.get(), host, ShellWord.of(record.guest().name())),
+          false);
+    }
+    boolean ejects = best.target().isEmpty();
+    Optional<String> cause =
+        noMigration
+            .or(() -> mobility.obstacleOfSnapshots(choice.target()))
+            .or(
+                () ->
+                    Optional.of("host " + host + " lacks a CD that is in its drive")
+                        .filter(_ -> ejects && mobility.has(Limit.REQUIRED_MEDIUM)));
+    if (needed != needed(record.guest().memory(), cause)) {
+      return withRecord(record, mobility, cause);
+    }
+    if (cause.isPresent() && choice.doubt().isPresent()) {
+      // In a cold move, libvirt would decide only when the guest has been shut down.
+      return new Stay(cause, choice.doubt().get().message(), choice.isPending());
+    }
+    Optional<String> proviso =
+        choice
+            .target()
+            .flatMap(it -> it.verdicts().doubt(record))
+            .map(it -> "but libvirt there may refuse it: " + it.message());
+    Step step =
+        cause.isEmpty()
+            ? new Migrate(host, proviso, overfills(host, record.guest().memory()))
+            : coldByRecord(new MoveCold(host, cause.get(), record, ejects), record, mobility);
+    if (!(step instanceof Stay)) {
+      round.take(choice);
+    }
+    return step;
+  }
+
+  /**
+   * Whether the target that the user has named may still be joining after a boot: its libvirt has
+   * answered, but no other host has a live offer.
+   */
+  private boolean isTargetJoining() {
+    return request.target().filter(request::allows).isPresent()
+        && facts.liveOffers().stream().allMatch(it -> it.machine().equals(request.machine()));
+  }
+
+  private Step coldByRecord(MoveCold move, GuestRecord record, Mobility mobility) {
+    // No job is under way, so if the record names other disks than the guest has, the daemon is
+    // about to update it.
+    if (!record.isConsistent()
+        || !Set.copyOf(record.guest().disks()).equals(Set.copyOf(mobility.disks()))) {
+      return noColdMove(move, "its record does not name its present disks yet", true);
+    }
+    Veto.Loss shutDown = new Veto.Loss(false, false, true, true);
+    return cold(
+        move,
+        mobility,
+        Veto.of(record.ended(GuestRecord.End.DRAINED), shutDown, facts.now())
+            .map(veto -> veto.beforeLoss(record).message()));
+  }
+
+  // ---- guests that no other host has checked ----
+
+  private Step withoutRecord(long memory, Mobility mobility, Optional<String> noMigration) {
+    List<Offer> takers =
+        round.offers().stream()
+            .filter(host -> !host.machine().equals(request.machine()) && host.obstacle().isEmpty())
+            .toList();
+    Optional<Offer> best =
+        takers.stream()
+            .filter(host -> needed(memory, noMigration) <= Math.max(0, host.room().memory()))
+            .max(Comparator.comparingLong(host -> host.room().memory()));
+    if (best.isEmpty()) {
+      return new Stay(
+          noMigration,
+          takers.isEmpty()
+              ? Placement.NO_HOST.message()
+              : "it needs %d MiB, and no other host has that much free; make room, or raise memory_overcommit"
+                  .formatted(memory),
+          false);
+    }
+    Step step = unchecked(memory, mobility, noMigration, best.get().host());
+    if (!(step instanceof Stay)) {
+      round.reserve(best.get().machine(), memory);
+    }
+    return step;
+  }
+
+  private Step toUnknownHost(
+      long memory, Mobility mobility, boolean hasRecord, Optional<String> cause, String host) {
+    return hasRecord && cause.isPresent()
+        ? new Stay(
+            cause,
+            "host %s has no HA, so it cannot start the guest from its record".formatted(host),
+            false)
+        : unchecked(memory, mobility, cause, host);
+  }
+
+  private Step unchecked(long memory, Mobility mobility, Optional<String> cause, String host) {
+    if (cause.isEmpty()) {
+      return new Migrate(
+          host,
+          mobility
+              .localMedium()
+              .filter(_ -> mobility.has(Limit.REQUIRED_MEDIUM))
+              .map("if that host has its CD "::concat),
+          overfills(host, memory));
+    }
+    return new Stay(
+        cause,
+        "it has no record from which another host could start it; shut it down, and move it by"
+            + " hand",
+        false);
+  }
+
+  // ---- the outcomes ----
+
+  /** Returns a cold move, unless it has an obstacle or the user has not allowed cold moves. */
+  private Step cold(MoveCold move, Mobility mobility, Optional<String> obstacle) {
+    if (obstacle.isPresent()) {
+      return noColdMove(move, obstacle.get(), false);
+    }
+    if (mobility.has(Limit.PAUSED)) {
+      return noColdMove(move, "it is paused, and so cannot shut down", false);
+    }
+    if (!request.unconnected().isEmpty()) {
+      return noColdMove(move, request.connectionFault(), false);
+    }
+    return request.way() != Way.LIVE
+        ? move
+        : new Stay(
+            Optional.empty(),
+            move.cause() + "; to shut it down and start it elsewhere, add --cold",
+            false);
+  }
+
+  private static Stay noColdMove(MoveCold move, String obstacle, boolean isPending) {
+    return new Stay(Optional.of(move.cause()), obstacle, isPending);
+  }
+}

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.record;
+
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import java.util.IllegalFormatException;
+import java.util.List;
+
+/**
+ * One result of a {@link Request}. It is stored as a code with details, and the command that shows
+ * it makes the sentence. Immutable.
+ *
+ * @param details the names and causes in the sentence of the code
+ */
+public record RequestOutcome(Code code, List<String> details) {
+  /** Copies the details. */
+  public RequestOutcome {
+    details = List.copyOf(details);
+  }
+
+  /** What an outcome means for the command. */
+  public enum Severity {
+    INFO,
+    /** Something is wrong, but the request may succeed all the same. */
+    WARNING,
+    /** The request has not done all that it was to do. */
+    FAILURE
+  }
+
+  /** The kinds of outcome. Unless its sentence shows otherwise, the first detail is a guest. */
+  public enum Code {
+    MIGRATED(Severity.INFO, "guest %s migrated to %s"),
+    MOVED_COLD(Severity.INFO, "guest %s moved cold to %s%s, because %s"),
+    FETCHED(Severity.INFO, "guest %s moved from %s to %s, and was not started"),
+    STARTED(Severity.INFO, "guest %s was started on %s"),
+    STOPPED(Severity.INFO, "guest %s was stopped on %s"),
+    STAYS_STOPPED(Severity.INFO, "guest %s does not run, and no host restarts it"),
+    RUNS_ALREADY(Severity.INFO, "guest %s runs on %s already"),
+    HAS_LEFT(Severity.INFO, "guest %s no longer runs on %s"),
+    HOST_EMPTY(Severity.INFO, "Host %s is empty."),
+    NO_HOME(
+        Severity.INFO,
+        "Guest %s has no record, and so no home. To bring it back, run on %s: leasehold migrate %s"
+            + " %s"),
+    WOULD_MIGRATE(Severity.INFO, "guest %s would migrate to %s%s"),
+    WOULD_MOVE_COLD(Severity.INFO, "guest %s would move cold to %s%s, because %s"),
+    WOULD_FETCH(Severity.INFO, "guest %s would move from %s to %s, and would not be started"),
+    WOULD_BE_EMPTY(
+        Severity.INFO,
+        "Host %s would be empty, unless libvirt refuses a migration. Nothing was changed."),
+    CANCELLING(Severity.INFO, "the work on %s is being cancelled"),
+    NOTICE(Severity.INFO, "%s"),
+
+    CONNECTION_FAILS(Severity.WARNING, "%s\nTo mend that, %s"),
+    NO_RETURN(Severity.WARNING, "guest %s could not come back from %s to %s: %s"),
+    OVERCOMMITS(Severity.WARNING, "guest %s: %s"),
+    TARGET_DRAINED(
+        Severity.WARNING,
+        "guest %s has gone to %2$s, which was drained meanwhile; run again: leasehold drain %2$s"),
+    SNAPSHOTS_PARKED(
+        Severity.WARNING,
+        "the snapshots of guest %s are not listed yet\n"
+            + "The daemon of its host restores them. If libvirt refuses one, the log there names a"
+            + " copy of the list."),
+    CHECKPOINTS_LOST(Severity.WARNING, "guest %s has moved, but %s"),
+    STAYS_DEFINED(
+        Severity.WARNING,
+        "guest %s has moved, but stays defined on %s%s, because %s\n"
+            + "Never delete it there with its storage. To remove only the definition: virsh"
+            + " undefine --keep-nvram --keep-tpm %s"),
+
+    STAYS(Severity.FAILURE, "guest %s stays: %s"),
+    STAYS_ON(Severity.FAILURE, "guest %s stays on %s: %s"),
+    WOULD_STAY(Severity.FAILURE, "guest %s would stay: %s"),
+    CANCELLED(Severity.FAILURE, "guest %s stays: its move was cancelled"),
+    LEFT_PAUSED(Severity.FAILURE, "guest %s stays, and is paused: %s; see \"leasehold why GUEST\""),
+    ENDED_IN_MOVE(
+        Severity.FAILURE, "guest %s has ended on %s while it moved; see \"leasehold why GUEST\""),
+    DIED_ON_ARRIVAL(
+        Severity.FAILURE,
+        "guest %s has DIED on %s after its move, so that host gets no further guest; see"
+            + " \"leasehold why GUEST\""),
+    ARRIVAL_UNCONFIRMED(
+        Severity.FAILURE,
+        "guest %s has left for %s, but that host has not confirmed that it runs; see \"leasehold"
+            + " why GUEST\""),
+    TAKEN_BACK(
+        Severity.FAILURE,
+        "guest %s was not moved: %s has not started it, so it was restarted on %s; the log of the"
+            + " daemon on %2$s says why"),
+    DOWN(
+        Severity.FAILURE,
+        "guest %s was shut down for its move, and is DOWN; see \"leasehold why GUEST\""),
+    NOT_SHUT_DOWN(
+        Severity.FAILURE,
+        "guest %s has not shut down within %s minutes; if it does so later, it stays off. To"
+            + " destroy it: leasehold stop --force %s"),
+    NOT_STARTED(Severity.FAILURE, "guest %s was not started on %s: %s"),
+    NOT_STOPPED(Severity.FAILURE, "guest %s was not stopped: %s"),
+    HANGS(
+        Severity.FAILURE,
+        "guest %s was given up, because its disks or the libvirt of %s do not answer; see"
+            + " \"leasehold status\""),
+    BUSY(
+        Severity.FAILURE,
+        "guest %s is being moved, started or stopped already; try again when that has ended"),
+    INTERRUPTED(
+        Severity.FAILURE,
+        "the daemon of %s was restarted while it worked on this; see \"leasehold guests\", and try"
+            + " again"),
+    FAULT(Severity.FAILURE, "the daemon of %s cannot continue: %s; see \"leasehold status\""),
+    EXPIRED(
+        Severity.FAILURE,
+        "the request has reached %s too late, or after a reboot, so nothing was done; try again"),
+    NOTHING_TO_CANCEL(Severity.FAILURE, "%s has no such work under way"),
+    HOST_NOT_EMPTY(Severity.FAILURE, "Host %s is NOT empty: it still has %s."),
+    WOULD_KEEP(Severity.FAILURE, "Host %s would keep %s. Nothing was changed.");
+
+    private final Severity severity;
+    private final String sentence;
+
+    Code(Severity severity, String sentence) {
+      this.severity = severity;
+      this.sentence = sentence;
+    }
+
+    /** Returns what an outcome with this code means for the command. */
+    public Severity severity() {
+      return severity;
+    }
+
+    /** Returns an outcome with this code. */
+    public RequestOutcome of(String... details) {
+      return new RequestOutcome(this, List.of(details));
+    }
+  }
+
+  /** Returns the outcome in words for people. It may quote libvirt, and has not been escaped. */
+  public String message() {
+    try {
+      return code.sentence.formatted(details.toArray());
+    } catch (IllegalFormatException e) {
+      return code + " " + details; // Another version has written it with other details.
+    }
+  }
+
+  Fields fields() {
+    return new Fields().put("code", code).putAll("detail", details);
+  }
+
+  static RequestOutcome of(Fields fields) throws DamagedRecordException {
+    return new RequestOutcome(fields.get("code", Code::valueOf), fields.all("detail"));
+  }
+}

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import dev.leasehold.ha.record.Reply;
+import dev.leasehold.ha.record.Request;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+
+/**
+ * Writes requests as the commands do. A command only writes its request and reads the reply, so
+ * these behave like commands that are killed right afterwards.
+ */
+final class SimCommands {
+  private final World world;
+  private final List<Request> made = new ArrayList<>();
+
+  SimCommands(World world) {
+    this.world = world;
+  }
+
+  /** Asks the daemon of a host, unless that host has never made an offer. */
+  Optional<Request> ask(
+      FailoverHost host,
+      Request.Kind kind,
+      UUID subject,
+      Optional<String> target,
+      Set<Request.Flag> flags) {
+    Optional<Request> request =
+        world
+            .records()
+            .run(store -> store.offerOf(host.toString()))
+            .map(
+                it ->
+                    new Request(
+                        new UUID(2, made.size()),
+                        Request.Addressee.of(it),
+                        kind,
+                        subject,
+                        target,
+                        flags));
+    request.ifPresent(made::add);
+    request.ifPresent(this::submit);
+    return request;
+  }
+
+  private void submit(Request request) {
+    var _ =
+        world
+            .records()
+            .run(
+                store -> {
+                  store.requests().submit(request);
+                  return true;
+                });
+  }
+
+  /** Marks a host as drained, and asks it to move its guests. */
+  Optional<Request> drain(FailoverHost host, Optional<String> target, Set<Request.Flag> flags) {
+    if (!flags.contains(Request.Flag.DRY_RUN)) {
+      world.records().change(host.machine(), it -> it.withDrained(true));
+    }
+    return ask(host, Request.Kind.DRAIN, Request.ALL_GUESTS, target, flags);
+  }
+
+  /** Cancels the last request, as a Ctrl-C does. */
+  void cancelLast() {
+    Request last = made.getLast();
+    FailoverHost host =
+        world.hosts().stream()
+            .filter(it -> it.machine().equals(last.addressee().machine()))
+            .findFirst()
+            .orElseThrow();
+    var _ = ask(host, Request.Kind.CANCEL, last.id(), Optional.empty(), Set.of());
+  }
+
+  /** Puts the files of all requests back, as somebody can who has kept a copy of the share. */
+  void replayAll() {
+    made.forEach(this::submit);
+  }
+
+  /** Returns the daemon's last reply to a request. */
+  Optional<Reply> replyTo(Request request) {
+    return world.records().run(store -> store.requests().replyTo(request));
+  }
+
+  /** Whether a host may be working on a request of this kind for a guest. */
+  boolean isOpen(Request.Kind kind, Vm guest, FailoverHost host) {
+    return made.stream()
+        .filter(it -> it.kind() == kind && it.subject().equals(guest.uuid()))
+        .filter(it -> it.addressee().machine().equals(host.machine()))
+        .anyMatch(it -> host.daemon().filter(daemon -> daemon.isWorkingOn(it)).isPresent());
+  }
+
+  List<Request> made() {
+    return made;
+  }
+}
