@@ -44,6 +44,6 @@ class WhyCommandTest {
     assertThat(WhyCommand.start("web1", false, false))
         .isEqualTo("start it on a host where it is defined");
     assertThat(WhyCommand.start("web1", false, true))
-        .isEqualTo("start it: leasehold migrate web1 && virsh start web1");
+        .isEqualTo("start it: leasehold start web1");
   }
 }

@@ -145,6 +145,16 @@ final class Walls {
   static final ArchRule HA_HAS_NO_CYCLES =
       slices().matching("dev.leasehold.ha.(*)..").should().beFreeOfCycles();
 
+  /** What an administrator orders reaches libvirt only through the ports of the controllers. */
+  static final ArchRule MAINTENANCE_DOES_NOT_CALL_LIBVIRT =
+      noClasses()
+          .that()
+          .resideInAPackage("dev.leasehold.ha.maintenance")
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage("dev.leasehold.libvirt.client", "dev.leasehold.libvirt.domain")
+          .because("a daemon moves guests, through the port GuestMoves");
+
   /** So do the parts of the module libvirt: the leases of guests know no socket. */
   static final ArchRule LIBVIRT_HAS_NO_CYCLES =
       slices().matching("dev.leasehold.libvirt.(*)..").should().beFreeOfCycles();

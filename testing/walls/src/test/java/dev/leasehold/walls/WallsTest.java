@@ -70,6 +70,11 @@ class WallsTest {
   }
 
   @Test
+  void maintenanceReachesLibvirtOnlyThroughPorts() {
+    Walls.MAINTENANCE_DOES_NOT_CALL_LIBVIRT.check(product);
+  }
+
+  @Test
   void commandsShowOnlyTheReport() {
     Walls.REPORT_HAS_NO_CYCLES.check(product);
     for (ArchRule rule :

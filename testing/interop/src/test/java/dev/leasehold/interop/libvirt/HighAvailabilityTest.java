@@ -173,7 +173,7 @@ class HighAvailabilityTest {
     write("a", "before the drain");
   }
 
-  /** The command is killed at the moment at which no libvirt lists the snapshot. */
+  /** The command is killed and the migration fails while no libvirt lists the snapshot. */
   private void itsSnapshotOutlivesAKilledMigration() {
     lab.virsh(
             "a",
@@ -184,7 +184,7 @@ class HighAvailabilityTest {
         GUEST,
         "labb",
         "migrate",
-        "virsh snapshot-list vault --name >/run/listed; kill -KILL $PPID");
+        "virsh snapshot-list vault --name >/run/listed; kill -KILL $command; echo error: refused >&2; exit 1");
     assertThat(lab.sh("a", "cat /run/listed")).isEmpty();
     lab.await("a", "the snapshot", () -> currentSnapshot("a").equals("one"));
   }

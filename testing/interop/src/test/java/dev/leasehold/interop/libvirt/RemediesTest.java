@@ -89,8 +89,18 @@ class RemediesTest {
     cluster.awaitState("lost", "failed");
 
     String advice = HaCluster.guest(cluster.report("b"), "lost").path("cause").asText();
-    type("b", command(advice, "leasehold migrate lost && virsh start lost")).succeeded();
+    type("b", command(advice, "leasehold start lost")).succeeded();
+    assertThat(cluster.processes("lost")).as("it starts on its last host").containsExactly("a");
+
+    lab.leasehold("b", "stop", "--force", "lost").succeeded();
+    assertThat(cluster.processes("lost")).isEmpty();
+    lab.leasehold("a", "start", "lost", "labb").succeeded();
     assertThat(cluster.processes("lost")).containsExactly("b");
+
+    cluster.kill("KILL", "lost");
+    cluster.awaitState("lost", "failed");
+    lab.leasehold("b", "start", "lost", "laba").succeeded();
+    assertThat(cluster.processes("lost")).containsExactly("a");
   }
 
   /** Gives a guest on host a an overlay, and waits until host b reads that in its record. */
