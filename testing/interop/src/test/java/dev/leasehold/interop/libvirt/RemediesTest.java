@@ -92,13 +92,14 @@ class RemediesTest {
     type("b", command(advice, "leasehold start lost")).succeeded();
     assertThat(cluster.processes("lost")).as("it starts on its last host").containsExactly("a");
 
-    lab.leasehold("b", "stop", "--force", "lost").succeeded();
-    assertThat(cluster.processes("lost")).isEmpty();
+    cluster.awaitState("lost", "running");
+    cluster.kill("KILL", "lost");
+    cluster.awaitState("lost", "failed");
     lab.leasehold("a", "start", "lost", "labb").succeeded();
     assertThat(cluster.processes("lost")).containsExactly("b");
 
-    cluster.kill("KILL", "lost");
-    cluster.awaitState("lost", "failed");
+    lab.leasehold("a", "stop", "--force", "lost").succeeded();
+    assertThat(cluster.processes("lost")).isEmpty();
     lab.leasehold("b", "start", "lost", "laba").succeeded();
     assertThat(cluster.processes("lost")).containsExactly("a");
   }
