@@ -46,6 +46,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SequencedMap;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -201,7 +202,12 @@ public final class Main {
         return CommandLines.run(command, rest, terminal);
       }
     }
-    String guess = Nearest.of(name, names()).map(word -> "; did you mean " + word + "?").orElse("");
+    // An abbreviation goes first, so that "stat" does not lead to "start".
+    List<String> longer = names().stream().filter(it -> it.startsWith(name)).toList();
+    String guess =
+        (longer.size() == 1 ? Optional.of(longer.getFirst()) : Nearest.of(name, names()))
+            .map(word -> "; did you mean " + word + "?")
+            .orElse("");
     throw new UsageException(
         "there is no command \"%s\"%s\nThe commands are %s."
             .formatted(name, guess, String.join(", ", names())));

@@ -120,7 +120,7 @@ class CommandLineTest {
   void nothingAtAll() {
     assertThat(run(List.of())).isEqualTo(64);
     assertThat(err())
-        .contains("a command is missing. Give one of guests, ha, why, status, check, events,");
+        .contains("a command is missing. Give one of guests, start, stop, ha, why, status,");
   }
 
   @ParameterizedTest

@@ -43,7 +43,6 @@ class WhyCommandTest {
     assertThat(WhyCommand.start("web1", true, true)).isEqualTo("start it: virsh start web1");
     assertThat(WhyCommand.start("web1", false, false))
         .isEqualTo("start it on a host where it is defined");
-    assertThat(WhyCommand.start("web1", false, true))
-        .isEqualTo("start it: leasehold start web1");
+    assertThat(WhyCommand.start("web1", false, true)).isEqualTo("start it: leasehold start web1");
   }
 }

@@ -184,7 +184,8 @@ class HighAvailabilityTest {
         GUEST,
         "labb",
         "migrate",
-        "virsh snapshot-list vault --name >/run/listed; kill -KILL $command; echo error: refused >&2; exit 1");
+        "virsh snapshot-list vault --name >/run/listed; kill -KILL $command; echo error: refused"
+            + " >&2; exit 1");
     assertThat(lab.sh("a", "cat /run/listed")).isEmpty();
     lab.await("a", "the snapshot", () -> currentSnapshot("a").equals("one"));
   }

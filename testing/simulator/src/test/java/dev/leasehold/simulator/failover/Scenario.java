@@ -585,7 +585,12 @@ public final class Scenario implements World.Driver {
           case "start" ->
               commands.ask(named.orElse(host), Request.Kind.START, uuid, Optional.empty(), flags);
           case "stop" ->
-              commands.ask(named.or(() -> running).orElse(host), Request.Kind.STOP, uuid, Optional.empty(), flags);
+              commands.ask(
+                  named.or(() -> running).orElse(host),
+                  Request.Kind.STOP,
+                  uuid,
+                  Optional.empty(),
+                  flags);
           default ->
               running.isPresent()
                   ? commands.ask(running.get(), Request.Kind.MOVE, uuid, target, flags)
