@@ -4,7 +4,6 @@ package dev.leasehold.ha.control;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ha.record.RequestOutcome.Code;
-import dev.leasehold.run.local.RunRecord.Phase;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -41,7 +40,7 @@ final class Drain extends Operation {
       job.moves().forEach(Move::reportLateDeath);
       ports.tasks().sleep(POLL);
     } while (job.moves().anyMatch(it -> it.phase() != Phase.ENDED)
-        || (isDrain && !untried().isEmpty()));
+        || (isDrain && (mayGetGuest() || !untried().isEmpty())));
     job.moves().forEach(Move::reportLateDeath);
     if (!isDrain) {
       return job.moves().findAny().isPresent()
@@ -68,6 +67,15 @@ final class Drain extends Operation {
             .last()
             .filter(it -> !it.facts().policyOf(ports.settings().machine()).drained())
             .isPresent();
+  }
+
+  /** Whether an earlier start or cold move may yet give this host a process. */
+  private boolean mayGetGuest() {
+    return !job.isCancelled()
+        && job.desk()
+            .unfinished()
+            .takeWhile(it -> !it.equals(this))
+            .anyMatch(it -> it instanceof Start || it instanceof Move);
   }
 
   private List<GuestProcess> untried() {

@@ -852,7 +852,7 @@ final class GuestController {
   private void forgetOutage(GuestView view) {
     GuestRecord run = view.note().outage().orElseThrow().run();
     ledger.change(it -> it.withOutage(Optional.empty()));
-    if (!RestartRules.isRestartedByFailover(view, run)) {
+    if (!RestartRules.isLeftToItsRecord(view, run)) {
       String cause =
           view.progress()
               .attempts()

@@ -201,7 +201,7 @@ public final class GuestScheduler {
     }
     boolean hasHa = ports.records().isPresent();
     if (!hasHa) {
-      desk.serve(true);
+      serveRequests(true);
     }
     boolean hasRead = (hasHa || isAnyWaiting) && cluster.read(isUrgent);
     if (hasRead) {

@@ -24,7 +24,6 @@ import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.run.local.RunRecord.Phase;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -88,6 +87,7 @@ final class Move extends Operation {
   private volatile boolean wantsTurn = true;
   private volatile boolean hasArrived;
   private volatile boolean hasDied;
+  private volatile boolean isDown;
 
   // Only this operation's task uses the following fields.
   private final Set<String> failedHosts = new HashSet<>();
@@ -185,7 +185,10 @@ final class Move extends Operation {
 
   @Override
   void release() {
-    controller().ledger().endDeparture(this);
+    // A guest that was shut down for its move must be restarted, however late that is recorded.
+    if (!isDown) {
+      controller().ledger().endDeparture(this);
+    }
   }
 
   private void depart(Optional<String> destination, Optional<String> parking) {
@@ -251,8 +254,8 @@ final class Move extends Operation {
     Optional<RequestOutcome> outcome =
         switch (phase()) {
           case MIGRATING -> resumeMigration();
-          case SHUTTING_DOWN -> Optional.of(shutDownAndFollow(List.of()));
-          case PREPARING, STARTING, ENDED -> Optional.empty();
+          case SHUTTING_DOWN -> Optional.of(shutDownAndFollow(List.of(), true));
+          case PREPARING, PARKING, STARTING, ENDED -> Optional.empty();
         };
     while (outcome.isEmpty()) {
       outcome = awaitTurn() ? attempt() : Optional.of(Code.CANCELLED.of(name()));
@@ -365,7 +368,7 @@ final class Move extends Operation {
     try {
       proceed("preparing the migration of " + name());
       prepareDestination(record, host);
-      parkSnapshots(record);
+      parkSnapshots(record, host);
       GuestMoves.PreparedMigration prepared = moves().prepareMigration(guest, record, host);
       if (!job.isCancelled()) {
         job.enter(this, Phase.MIGRATING);
@@ -416,7 +419,10 @@ final class Move extends Operation {
                 job.isCancelled() || requests.replyTo(request).filter(Reply::isFinal).isPresent());
     Optional<RequestOutcome> failure = requests.replyTo(request).flatMap(Reply::failure);
     if (failure.isPresent()) {
-      throw LibvirtException.refused(failure.get().details().getLast());
+      // A request that has expired or hangs says nothing about the guest, and causes no cold move.
+      throw failure.get().code() == Code.FAULT
+          ? LibvirtException.refused(failure.get().details().getLast())
+          : LibvirtException.unanswered(failure.get().message());
     }
   }
 
@@ -427,11 +433,14 @@ final class Move extends Operation {
   }
 
   /** Has the list of snapshots parked in the record, because libvirt migrates no guest with one. */
-  private void parkSnapshots(Optional<GuestRecord> record) throws IOException {
+  private void parkSnapshots(Optional<GuestRecord> record, String host) throws IOException {
     if (record.isEmpty()
         || (parkedAs(_ -> true).isEmpty()
             && moves().mobility(guest).filter(it -> it.has(Mobility.Limit.SNAPSHOTS)).isEmpty())) {
       return;
+    }
+    if (offerOf(host).isEmpty()) {
+      throw new IOException("host " + host + " cannot take the list of its snapshots");
     }
     String parking = newId().toString();
     depart(Optional.empty(), Optional.of(parking));
@@ -441,11 +450,12 @@ final class Move extends Operation {
         () -> parkedAs(parking::equals).isPresent())) {
       throw new IOException("its snapshots cannot be recorded; see \"leasehold status\"");
     }
-    moves()
-        .forgetSnapshots(
-            guest,
-            parkedAs(parking::equals)
-                .orElseThrow(() -> new IOException("its record has just changed")));
+    GuestArchive parked =
+        parkedAs(parking::equals).orElseThrow(() -> new IOException("its record has just changed"));
+    // If the move were given up in this call, the list would be given back, and then be removed.
+    job.enter(this, Phase.PARKING);
+    moves().forgetSnapshots(guest, parked);
+    job.enter(this, Phase.PREPARING);
   }
 
   /** Returns the guest's archive, if its list of snapshots is parked under a matching id. */
@@ -718,7 +728,9 @@ final class Move extends Operation {
             readRecord()
                 .filter(it -> isOfThisRun(it) && it.destination().equals(destination))
                 .isPresent())) {
-      return notShutDown(move.cause(), "its record cannot be written; see \"leasehold status\"");
+      return process().isEmpty()
+          ? Code.ENDED_IN_MOVE.of(name(), here())
+          : notShutDown(move.cause(), "its record cannot be written; see \"leasehold status\"");
     }
     if (process().isPresent()) {
       // The guest may have changed while its record was written, and the destination may have died.
@@ -731,15 +743,20 @@ final class Move extends Operation {
       }
     }
     job.enter(this, Phase.SHUTTING_DOWN);
-    return shutDownAndFollow(checkpoints);
+    return shutDownAndFollow(checkpoints, false);
   }
 
   private RequestOutcome notShutDown(String cause, String obstacle) {
     return Code.STAYS.of(name(), new MovePlan.Stay(Optional.of(cause), obstacle, false).message());
   }
 
-  /** Shuts the guest down, and waits until a host runs it. This cannot be cancelled. */
-  private RequestOutcome shutDownAndFollow(List<String> checkpoints) throws IOException {
+  /**
+   * Shuts the guest down, and waits until a host runs it. This cannot be cancelled.
+   *
+   * @param isResumed whether the previous daemon may have asked for the shutdown already
+   */
+  private RequestOutcome shutDownAndFollow(List<String> checkpoints, boolean isResumed)
+      throws IOException {
     Route to = route.orElseThrow();
     noteProgress();
     try {
@@ -748,7 +765,7 @@ final class Move extends Operation {
       }
     } catch (LibvirtException e) {
       // A libvirt that has not answered may still shut the guest down.
-      if (e.isRefusal() && process().isPresent()) {
+      if (e.isRefusal() && !isResumed && process().isPresent()) {
         return notShutDown(to.cause(), e.message());
       }
     }
@@ -756,8 +773,10 @@ final class Move extends Operation {
       return Code.NOT_SHUT_DOWN.of(
           name(), String.valueOf(SHUTDOWN.toMinutes()), ShellWord.of(name()));
     }
+    isDown = true;
     noteProgress();
     Optional<String> host = awaitStart();
+    isDown = host.isEmpty();
     if (host.isEmpty()) {
       hasDied = true;
       return Code.DOWN.of(name());

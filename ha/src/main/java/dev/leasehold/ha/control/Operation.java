@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicReference;
 
 /**
  * One part of the work on a request, such as the move of one guest. It runs on a task of its own,
@@ -36,6 +37,8 @@ abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Start,
   enum Phase {
     /** Nothing has happened to the guest yet, so the operation may begin anew or be given up. */
     PREPARING,
+    /** libvirt may be losing its list of the guest's snapshots, so that list must stay parked. */
+    PARKING,
     /** libvirt may be migrating the guest. */
     MIGRATING,
     /** The guest may have been asked to shut down. */
@@ -53,6 +56,9 @@ abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Start,
   final Job job;
   final Ports ports;
   final UUID uuid;
+
+  private final AtomicReference<Optional<Ports.Claim>> claim =
+      new AtomicReference<>(Optional.empty());
 
   private volatile Phase phase = Phase.PREPARING;
   private volatile String progress = "";
@@ -77,7 +83,20 @@ abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Start,
   }
 
   /** Releases what the operation has held. Does not block, and may be called on any task. */
-  void release() {}
+  void release() {
+    claim.getAndSet(Optional.empty()).ifPresent(it -> ports.actions().execute(it::close));
+  }
+
+  /**
+   * Takes the claim that keeps all other hosts from restarting or fetching the guest; empty if it
+   * is taken. It also ends when this operation is given up, or else a call that hangs would block
+   * each later failover.
+   */
+  final Optional<Ports.Claim> claim(GuestRecord guest) throws IOException {
+    Optional<Ports.Claim> taken = ports.daemon().claim(guest);
+    claim.set(taken);
+    return taken.map(_ -> () -> claim.getAndSet(Optional.empty()).ifPresent(Ports.Claim::close));
+  }
 
   final Phase phase() {
     return phase;

@@ -10,6 +10,7 @@ import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ha.record.RequestOutcome.Code;
 import dev.leasehold.ha.record.Requests;
+import dev.leasehold.lease.Member;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
@@ -177,8 +178,7 @@ final class RequestDesk {
     if (isRetired() || ports.requests().isEmpty()) {
       return;
     }
-    restored.forEach(job -> job.unfinished().toList().forEach(job::run));
-    restored = List.of();
+    resumeRestored();
     if (mayHaveNews) {
       takeNew();
     }
@@ -191,6 +191,19 @@ final class RequestDesk {
     publish();
   }
 
+  private void resumeRestored() {
+    Optional<Member> me = ports.cluster().member();
+    for (Job job : restored) {
+      // A host that has joined anew may have had no daemon for days, and nobody expects the job.
+      Optional<Member> asked = job.request().addressee().member();
+      if (asked.isPresent() && me.isPresent() && !asked.equals(me)) {
+        job.cancel();
+      }
+      job.unfinished().toList().forEach(job::run);
+    }
+    restored = List.of();
+  }
+
   private void takeNew() throws IOException {
     Requests requests = ports.requesting().requests();
     Instant now = ports.clock().wallTime();
@@ -199,13 +212,24 @@ final class RequestDesk {
     pending.sort(Comparator.comparing(it -> it.kind() != Request.Kind.CANCEL));
     for (Request request : pending) {
       boolean isOwn = request.addressee().machine().equals(ports.settings().machine());
-      if (isOwn && !taken.contains(request.id())) {
+      if (isOwn && !wasTaken(request.id())) {
         take(request);
       }
       if (isOwn || request.addressee().until().plus(ORPHANED).isBefore(now)) {
         requests.remove(request.id());
       }
     }
+  }
+
+  /**
+   * A flood of old requests can push an id out of {@link #taken}, but a job outlasts the validity
+   * of its request.
+   */
+  private boolean wasTaken(UUID id) {
+    return taken.contains(id)
+        || jobs.stream()
+            .map(Job::request)
+            .anyMatch(it -> it.id().equals(id) || it.subject().equals(id));
   }
 
   private void take(Request request) {

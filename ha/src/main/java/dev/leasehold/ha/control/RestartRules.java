@@ -236,18 +236,19 @@ final class RestartRules {
    * @param run the stopped run, as this host has noted it on its own disk
    */
   static Decision afterOutage(GuestView view, GuestRecord run, Decision byRecord) {
-    return isRestartedByFailover(view, run)
+    return isLeftToItsRecord(view, run)
         ? byRecord.withAction(Action.FORGET_OUTAGE)
         : new RestartRules(view, run).afterOutage();
   }
 
   /**
    * Whether a guest that an outage has stopped has HA, and so is restarted from its shared record
-   * like any lost guest.
+   * like any lost guest, or whether a person has meanwhile said that it is to stay off.
    */
-  static boolean isRestartedByFailover(GuestView view, GuestRecord run) {
+  static boolean isLeftToItsRecord(GuestView view, GuestRecord run) {
     return view.record()
-        .filter(it -> it.wantsFailover() && it.isOf(run.run().machine(), run.run().id()))
+        .filter(it -> it.wantsFailover() || it.run().end() == End.ON_PURPOSE)
+        .filter(it -> it.isOf(run.run().machine(), run.run().id()))
         .isPresent();
   }
 

@@ -11,7 +11,6 @@ import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ha.record.RequestOutcome.Code;
 import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.run.local.RunRecord.Phase;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.Set;
@@ -56,8 +55,7 @@ final class Start extends Operation {
     if (starts() && job.desk().processOf(uuid).filter(GuestProcess::isRunning).isPresent()) {
       return Optional.of(Code.RUNS_ALREADY.of(name(), here()));
     }
-    // The claim keeps all other hosts from restarting or fetching the guest meanwhile.
-    Optional<Ports.Claim> claim = ports.daemon().claim(record);
+    Optional<Ports.Claim> claim = claim(record);
     if (claim.isEmpty()) {
       return Optional.of(Code.BUSY.of(name()));
     }

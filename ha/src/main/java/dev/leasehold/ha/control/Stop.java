@@ -12,7 +12,6 @@ import dev.leasehold.ha.record.RunId;
 import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.run.local.RunRecord.Phase;
 import java.io.IOException;
 import java.util.Optional;
 
@@ -50,6 +49,9 @@ final class Stop extends Operation {
     String name = name();
     boolean isForced = job.request().has(Request.Flag.FORCE);
     if (phase() == Phase.PREPARING) {
+      if (job.isCancelled()) {
+        return Optional.of(Code.NOT_STOPPED.of(name, "the request was cancelled"));
+      }
       if (job.desk().before(this).anyMatch(it -> !(it instanceof Stop))) {
         return Optional.of(Code.BUSY.of(name));
       }
@@ -91,9 +93,15 @@ final class Stop extends Operation {
     if (process.migrates() || process.isStarting()) {
       return Optional.of("it is starting or migrating; try again when that has ended");
     }
+    // A destroy lets QEMU write to disks that a later process of the guest may have had.
     if (ports.processes().halts().get(process.guest()) == Halt.NOT_RESUMED) {
-      // A destroy lets QEMU write to disks that a later process of the guest may have had.
       return Optional.of("a failed migration has left it paused; see \"leasehold why GUEST\"");
+    }
+    int pid = process.guest().pid();
+    if (!process.isRunning() && ports.leasesOf(pid).isEmpty()) {
+      return Optional.of(
+          "it is paused without leases, and a destroy would let it write to its disks; resume it first, or run on %s: kill -9 %d"
+              .formatted(here(), pid));
     }
     return Optional.of("it is paused, and so cannot shut down; resume it, or add --force")
         .filter(_ -> !isForced && !process.isRunning());
@@ -133,7 +141,7 @@ final class Stop extends Operation {
     if (record.isEmpty()) {
       return Code.HAS_LEFT.of(name(), here());
     }
-    Optional<Ports.Claim> claim = ports.daemon().claim(record.get());
+    Optional<Ports.Claim> claim = claim(record.get());
     if (claim.isEmpty()) {
       return Code.BUSY.of(name());
     }
@@ -143,6 +151,7 @@ final class Stop extends Operation {
         return Code.NOT_STOPPED.of(name(), mayRun.get());
       }
       GuestRecord lost = record.get();
+      proceed("recording the stop of " + name());
       return lost.run().end() == End.ON_PURPOSE
               || controller().ledger().replace(lost, lost.ended(End.ON_PURPOSE))
           ? Code.STAYS_STOPPED.of(name())

@@ -94,14 +94,18 @@ final class SimMoves implements GuestMoves {
   public Optional<Mobility> mobility(Guest guest) {
     Vm vm = world.guest(guest.uuid());
     world.driver().reaches(Step.PLAN, host, vm);
-    while (vm.has(Vm.Trait.HANGING_DISK)) {
-      daemon.tasks().sleep(Duration.ofSeconds(1));
-    }
+    awaitDisks(vm);
     return daemon
         .libvirt()
         .processOf(guest.uuid())
         .filter(it -> it.named().equals(guest))
         .map(qemu -> new Mobility(limitsOf(qemu), vm.diskNames(), Optional.empty()));
+  }
+
+  private void awaitDisks(Vm guest) {
+    while (guest.has(Vm.Trait.HANGING_DISK)) {
+      daemon.tasks().sleep(Duration.ofSeconds(1));
+    }
   }
 
   private static Set<Mobility.Limit> limitsOf(Qemu qemu) {
@@ -314,6 +318,7 @@ final class SimMoves implements GuestMoves {
 
   @Override
   public Optional<String> obstacleToFetch(RecordWithArchive kept, boolean isItsHostAlive) {
+    awaitDisks(world.guest(kept.record().uuid()));
     String bound = kept.record().guest().bound();
     return SimArchive.of(kept.archive(), world).defined().isEmpty()
         ? Optional.of("it has no persistent definition")
