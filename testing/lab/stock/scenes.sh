@@ -623,6 +623,7 @@ warns_of_previous_version() {
 }
 
 scene_upgrade() { # Both hosts have the previous version. kvm1 is upgraded in a drain, and warns until kvm2 is upgraded under its guest. Then kvm2 dies.
+  local guest
   stage_protected "$run/earlier"
   note "from $(dpkg-deb -f "$run"/earlier/leasehold_*.deb Version)"
   refuses_upgrade_with_removed_key
@@ -632,7 +633,12 @@ scene_upgrade() { # Both hosts have the previous version. kvm1 is upgraded in a 
   skip_notifications # Only the notifications from the first upgrade on are judged.
 
   upgrade_host kvm1
-  on kvm1 leasehold drain --end --bring-back
+  on kvm1 leasehold drain --end </dev/null
+  # The previous version takes no requests, so its own command must send the guests back.
+  for guest in web1 vault; do
+    within 300 "the readiness of kvm1 for $guest" on kvm2 leasehold migrate --dry-run $guest kvm1
+    on kvm2 leasehold migrate $guest kvm1
+  done
   runs kvm1 web1 && runs kvm1 vault || fail 'the guests that the previous version has moved off kvm1 have not come back'
   [ "$(defined kvm2)" = db2 ] || fail "kvm2 defines $(defined kvm2)"
   await_protection

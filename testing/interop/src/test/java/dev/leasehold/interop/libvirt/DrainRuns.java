@@ -162,9 +162,8 @@ class DrainRuns {
               virsh blockcopy copy vda %s/mirror.raw --transient-job
               """
                   .formatted(LibvirtLab.IMAGES));
-          startWithoutRecord(lab, "bare", "");
-          startWithoutRecord(lab, "bare-iso", cd(""));
-          List<String> staying = List.of("backup", "bare-iso", "copy", "renamed", "scratch");
+          startWithoutRecord(lab, "bare");
+          List<String> staying = List.of("backup", "bare", "copy", "renamed", "scratch");
           List<String> pids = pids(lab, staying);
 
           assertThat(foretold(lab, "a").failed().output())
@@ -176,11 +175,10 @@ class DrainRuns {
               .contains("guest scratch stays: libvirt does not migrate a guest with a transient");
           assertThat(foretold(lab, "a", "--cold").failed().output())
               .contains("guest iso moved cold to labb with an empty CD drive")
-              .contains("guest bare moved cold to labb")
-              .containsPattern("guest bare-iso stays: .* is not on shared storage");
+              .containsPattern("guest bare stays: .* it has no record");
           assertThat(running(lab, "a")).isEqualTo(staying);
           assertThat(pids(lab, staying)).isEqualTo(pids);
-          assertThat(running(lab, "b")).containsExactly("bare", "iso", "optional");
+          assertThat(running(lab, "b")).containsExactly("iso", "optional");
 
           virsh(lab, "a", "domjobabort backup; blockjob copy vda --abort");
           assertThat(foretold(lab, "a").failed().output())
@@ -210,8 +208,8 @@ class DrainRuns {
   }
 
   /** Starts a guest that has a snapshot, and no record because its disk is read-only. */
-  private static void startWithoutRecord(LibvirtLab lab, String name, String devices) {
-    lab.define(Map.of("LEASE_XML", devices), "a", name, lab.disk(name + ".raw") + ":ro");
+  private static void startWithoutRecord(LibvirtLab lab, String name) {
+    lab.define("a", name, lab.disk(name + ".raw") + ":ro");
     virsh(lab, "a", "start " + name);
     lab.run("wait-boot", "a", name).succeeded();
     virsh(
@@ -259,7 +257,7 @@ class DrainRuns {
                             .allMatch(line::contains)));
   }
 
-  /** The guest's own HA is off, so only the hand-over of the drain can have it started. */
+  /** The guest's own HA is off, so only the destination in its record can have it started. */
   @Test
   void aColdMoveIsCompletedIfTheDrainedHostLosesItsPower() throws Exception {
     play(
@@ -309,10 +307,9 @@ class DrainRuns {
     lab.define("a", "web", disk);
     virsh(lab, "a", "start web; snapshot-create-as web root; snapshot-create-as web left");
     virsh(lab, "a", "snapshot-revert web root; snapshot-create-as web right");
-    String kill = "kill -KILL $PPID";
 
-    // The command dies when it has removed a part of the list.
-    lab.interruptMigration("a", "web", "labb", "--snapshotname=root", kill);
+    // libvirt fails when the move has removed a part of the list.
+    lab.interruptMigration("a", "web", "labb", "--snapshotname=root", "echo error: no >&2; exit 1");
     awaitSnapshots(lab, "a", "left<root right<root root< *right");
 
     // libvirt refuses the migration, because somebody has taken a snapshot meanwhile.
@@ -324,7 +321,7 @@ class DrainRuns {
 
     // The daemon dies together with the command, and the guest is stopped before the daemon is
     // back.
-    String killBoth = "kill -KILL $(cat /run/lab-virtlockd.pid) $PPID";
+    String killBoth = "kill -KILL $(cat /run/lab-virtlockd.pid) $command";
     lab.interruptMigration("a", "web", "labb", "migrate", killBoth);
     lab.destroy("a", "web");
     lab.run("start-svc", "a", "virtlockd").succeeded();
@@ -352,7 +349,7 @@ class DrainRuns {
         "b",
         "virsh snapshot-create web /dev/stdin --redefine --current <<'END'\n%s\nEND"
             .formatted(stale));
-    lab.interruptMigration("a", "web", "labb", "migrate", "virsh \"$@\"; " + kill);
+    lab.interruptMigration("a", "web", "labb", "migrate", "virsh \"$@\"; kill -KILL $command");
     awaitSnapshots(lab, "b", all);
 
     // The source loses its power while no libvirt has the list.
@@ -410,30 +407,39 @@ class DrainRuns {
           virsh define /dev/stdin
         virsh start slow
         virsh migrate-setspeed slow 1
-        (%s drain >/run/drain.out 2>&1 & echo $! >/run/drain.pid) </dev/null
-        """
-            .formatted(lab.leasehold()));
-    await(
-        "the migration has begun",
-        () -> lab.virsh("a", "domjobinfo slow").output().contains("Data processed"));
+        """);
+    beginSlowDrain(lab);
     lab.keepPage("b", "migration");
-    assertThat(drain(lab, "a").failed().output()).contains("another \"leasehold drain\" or");
-    lab.sh("a", "kill $(cat /run/drain.pid)"); // A shell makes its background jobs ignore SIGINT.
+    lab.sh("a", "kill -INT $(cat /run/drain.pid)");
     await("the drain has ended", () -> lab.sh("a", "cat /run/drain.out").contains("NOT empty"));
     assertThat(lab.sh("a", "cat /run/drain.out"))
-        .contains("guest slow stays: the command was interrupted");
+        .contains("guest slow stays: its move was cancelled");
     assertThat(running(lab, "a")).containsExactly("slow");
 
-    // A command that ssh has forwarded is interrupted by the end of its input.
-    String forwarded =
-        """
-        timeout 60 sh -c 'until virsh domjobinfo slow | grep -q "Data processed"; do sleep 1; done' |
-          LEASEHOLD_FORWARDED=input %s drain
-        """
-            .formatted(lab.leasehold());
-    assertThat(lab.on("a", "sh", "-c", forwarded).failed().output())
-        .contains("guest slow stays: the command was interrupted");
+    // The migration outlives the terminal of its command, and another host can cancel it.
+    beginSlowDrain(lab);
+    lab.sh("a", "kill -HUP $(cat /run/drain.pid)");
+    await(
+        "the command has ended",
+        () -> lab.on("a", "sh", "-c", "test -e /proc/$(cat /run/drain.pid)/exe").code() != 0);
+    assertThat(migratesSlowly(lab)).isTrue();
+    lab.leasehold("b", "migrate", "--cancel", "slow").succeeded();
+    await("the migration has ended", () -> !migratesSlowly(lab));
+    assertThat(running(lab, "a")).containsExactly("slow");
     lab.destroy("a", "slow");
+  }
+
+  /** A shell makes its background jobs ignore SIGINT, so this resets that signal. */
+  private static void beginSlowDrain(LibvirtLab lab) {
+    lab.sh(
+        "a",
+        "(env --default-signal=INT,HUP %s drain >/run/drain.out 2>&1 & echo $! >/run/drain.pid) </dev/null"
+            .formatted(lab.leasehold()));
+    await("the migration has begun", () -> migratesSlowly(lab));
+  }
+
+  private static boolean migratesSlowly(LibvirtLab lab) {
+    return lab.virsh("a", "domjobinfo slow").output().contains("Data processed");
   }
 
   /** Starts a guest with a snapshot that QEMU does not migrate, because it has shared memory. */
@@ -511,15 +517,16 @@ class DrainRuns {
     play(DrainRuns::retire);
   }
 
-  /** A command that finds no restart_guests acts as it does in a cluster without HA. */
+  /** A host that has no restart_guests acts as it does in a cluster without HA. */
   private static void drainWithoutHa(LibvirtLab lab) {
-    lab.sh("b", "sed -i 's/^restart_guests/#&/' " + CONF);
+    reconfigure(lab, "s/^restart_guests/#&/");
     assertThat(drain(lab, "b").failed().output()).contains("--to HOST");
     assertThat(lab.leasehold("b", "guests").succeeded().output())
         .contains("HA is off on this host");
     drain(lab, "b", "--to", "laba").succeeded();
     assertThat(running(lab, "a")).containsExactly("web");
-    lab.sh("b", "sed -i 's/^#restart_guests/restart_guests/' " + CONF);
+    reconfigure(lab, "s/^#restart_guests/restart_guests/");
+    await("labb takes guests", () -> drain(lab, "a", "--dry-run").code() == 0);
   }
 
   private static void retire(LibvirtLab lab) {
@@ -554,7 +561,12 @@ class DrainRuns {
   }
 
   private static void setRebootWait(LibvirtLab lab, int seconds) {
-    lab.sh("b", "sed -i 's/^reboot_wait.*/reboot_wait = %d/' %s".formatted(seconds, CONF));
+    reconfigure(lab, "s/^reboot_wait.*/reboot_wait = %d/".formatted(seconds));
+  }
+
+  /** Edits the settings of host b with sed, and restarts its daemon. */
+  private static void reconfigure(LibvirtLab lab, String edit) {
+    lab.sh("b", "sed -i '%s' %s".formatted(edit, CONF));
     lab.run("stop-svc", "b", "virtlockd", "KILL").succeeded();
     lab.run("start-svc", "b", "virtlockd").succeeded();
   }
