@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
+import dev.leasehold.cluster.key.SshKeys;
 import java.util.List;
 import java.util.Optional;
 
@@ -16,6 +17,7 @@ import java.util.Optional;
  *     because it uses libvirt's sanlock plugin
  * @param setup what the host's configuration has; empty if its record does not say
  * @param keys the ids of its cluster keys, the newest first; none if it has no key
+ * @param ssh its keys for migrations; empty if it has none
  */
 public record HostFacts(
     String version,
@@ -25,7 +27,8 @@ public record HostFacts(
     boolean isUnprotected,
     boolean leasesNetworkDisks,
     Optional<HostSetup> setup,
-    List<String> keys) {
+    List<String> keys,
+    Optional<SshKeys> ssh) {
   /** The most addresses that a host publishes, or accepts from another host. */
   public static final int MAX_ADDRESSES = 8;
 
@@ -33,6 +36,20 @@ public record HostFacts(
   public HostFacts {
     addresses = addresses.stream().limit(MAX_ADDRESSES).toList();
     keys = List.copyOf(keys);
+  }
+
+  /** These facts with other ssh keys. */
+  HostFacts withSsh(Optional<SshKeys> other) {
+    return new HostFacts(
+        version,
+        hasWatchdog,
+        room,
+        addresses,
+        isUnprotected,
+        leasesNetworkDisks,
+        setup,
+        keys,
+        other);
   }
 
   /** The facts of a host that publishes nothing about its configuration. */
@@ -51,7 +68,8 @@ public record HostFacts(
         isUnprotected,
         leasesNetworkDisks,
         Optional.empty(),
-        List.of());
+        List.of(),
+        Optional.empty());
   }
 
   /** The facts of a protected host that does not answer as a witness. */

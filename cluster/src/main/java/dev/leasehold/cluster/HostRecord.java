@@ -3,6 +3,7 @@ package dev.leasehold.cluster;
 
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.key.SshKeys;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
@@ -160,7 +161,8 @@ public record HostRecord(
             fields.find("unprotected", Boolean::parseBoolean).orElse(false),
             fields.find("network_leases", Boolean::parseBoolean).orElse(false),
             HostSetup.in(fields),
-            fields.all("key")),
+            fields.all("key"),
+            SshKeys.parse(fields.all("ssh"))),
         Math.clamp(fields.get("fire_timeout", Integer::parseInt), 0, MAX_FIRE_TIMEOUT),
         new ClusterSettings(settings),
         fields.all("dead", ExpiredRenewal::parse),
@@ -187,6 +189,7 @@ public record HostRecord(
     if (facts.leasesNetworkDisks()) {
       fields.put("network_leases", true);
     }
+    facts.ssh().ifPresent(ssh -> fields.putAll("ssh", ssh.values()));
     facts.setup().ifPresent(setup -> setup.addTo(fields));
     settings.values().forEach((key, value) -> fields.put(key.text(), value));
     records.replace(nameOf(member.hostId()), KIND.encode(fields));
@@ -260,7 +263,8 @@ public record HostRecord(
             facts.isUnprotected(),
             facts.leasesNetworkDisks(),
             facts.setup(),
-            facts.keys()),
+            facts.keys(),
+            facts.ssh()),
         fireTimeout,
         settings,
         dead,

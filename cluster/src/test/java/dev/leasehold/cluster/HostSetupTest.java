@@ -31,7 +31,8 @@ class HostSetupTest {
     ConfFile ours = ConfFile.parse("l.conf", file.getBytes(StandardCharsets.UTF_8));
     LeaseholdConfig config = ConfigFiles.of(ours, ConfFile.empty("q.conf")).config();
     Optional<HostSetup> setup = Optional.of(HostSetup.of(config, true)).filter(_ -> !isOld);
-    HostFacts facts = new HostFacts("test", true, 0, List.of(), false, true, setup, List.of());
+    HostFacts facts =
+        new HostFacts("test", true, 0, List.of(), false, true, setup, List.of(), Optional.empty());
     HostRecord record =
         new HostRecord(
             new Member(hostId, 1),

@@ -29,6 +29,7 @@ class PackagesTest {
   private static final List<String> MUST_HAVE =
       List.of(
           "/usr/bin/leasehold",
+          "/usr/bin/leasehold-ssh",
           "/usr/lib/leasehold/sbin/sanlock",
           "/usr/lib/leasehold/sbin/virt-sanlock-cleanup",
           "/usr/lib/leasehold/share/man/man8/sanlock.8.gz",

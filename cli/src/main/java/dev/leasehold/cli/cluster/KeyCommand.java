@@ -361,6 +361,10 @@ public final class KeyCommand extends Subcommand {
     }
     terminal.print(before.consequences());
     terminal.print(
+        "The ssh keys for migrations end with the old key. If the thief may have other ssh keys,"
+            + " remove them from /root/.ssh/authorized_keys on each host, and then run this"
+            + " again.\n");
+    terminal.print(
         "This host has %s.\nBring it to each other host now, because they still accept the old key: %s\n"
             .formatted(describe(key.ids()), PUSH));
   }

@@ -73,6 +73,10 @@ public final class RetireCommand extends Subcommand {
     }
   }
 
+  private static final String OWN_SSH_KEYS =
+      "Its ssh key for migrations no longer logs in. If you have given it other logins, remove them"
+          + " from /root/.ssh/authorized_keys on each host first.\n";
+
   @Option(names = "--lease-dir", paramLabel = "DIR", description = LeaseDirectories.OPTION_HELP)
   Optional<String> leaseDir = Optional.empty();
 
@@ -302,7 +306,8 @@ public final class RetireCommand extends Subcommand {
       terminal.print(
           ("Its disk still has the cluster key, which gives root on all hosts to whoever can also"
                   + " write to the storage.\nErase %s there. If you cannot, change the key:"
-                  + " leasehold key new --stolen\n")
+                  + " leasehold key new --stolen\n"
+                  + OWN_SSH_KEYS)
               .formatted(ClusterKey.FILE));
     }
   }

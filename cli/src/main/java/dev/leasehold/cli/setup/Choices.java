@@ -28,6 +28,7 @@ record Choices(
     Choice watchdog,
     Choice port,
     Choice lockRecovery,
+    Choice ssh,
     Optional<ClusterKey> key,
     Optional<String> join,
     boolean isAttended) {
@@ -55,6 +56,7 @@ record Choices(
             choice("open-port", options.openPort, "no-open-port", options.noOpenPort),
             choice(
                 "lock-recovery", options.lockRecovery, "no-lock-recovery", options.noLockRecovery),
+            choice("ssh", options.ssh, "no-ssh", options.noSsh),
             keyFile.isEmpty() ? Optional.empty() : Optional.of(keyIn(keyFile.get())),
             Optional.empty(),
             !options.yes)
@@ -68,7 +70,7 @@ record Choices(
           "\"%s\" is neither the name nor the address of a host"
               .formatted(Printable.line(host.get())));
     }
-    return new Choices(ha, outages, watchdog, port, lockRecovery, key, host, isAttended);
+    return new Choices(ha, outages, watchdog, port, lockRecovery, ssh, key, host, isAttended);
   }
 
   private static Choice choice(String on, boolean isOn, String off, boolean isOff)

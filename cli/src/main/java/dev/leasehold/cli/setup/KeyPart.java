@@ -172,7 +172,12 @@ final class KeyPart {
           if (key.isPresent() && mismatch.isEmpty()) {
             KeyCommand.write(key.get(), site.machine().keyFile());
           } else {
-            tell.accept(missing + "Run here: " + ClusterKey.FETCH.replace("HOST", host));
+            tell.accept(
+                missing
+                    + "If root cannot log in to %s from here, paste what \"leasehold key export\" prints there into \"leasehold key import\". "
+                        .formatted(host)
+                    + "Or run here: "
+                    + ClusterKey.FETCH.replace("HOST", host));
           }
         });
   }

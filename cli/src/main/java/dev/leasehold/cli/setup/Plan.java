@@ -69,6 +69,14 @@ final class Plan {
     return usual == ExitCode.OK.number() && !toDo.isEmpty() ? ExitCode.NO.number() : usual;
   }
 
+  /** Returns the line that follows the steps, once the daemon has joined or has failed to. */
+  String conclusion(boolean hasJoined) {
+    if (!hasJoined || !toDo.isEmpty()) {
+      return "The setup of this host is NOT finished.\n";
+    }
+    return isEmpty() ? "" : "Done.\n";
+  }
+
   /** Says that the steps change what the daemon reads only at its start. */
   void restartDaemon() {
     restartsDaemon = true;

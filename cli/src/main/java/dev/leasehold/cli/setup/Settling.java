@@ -9,6 +9,7 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.SshKeys;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.cluster.store.LockspaceSnapshot;
 import dev.leasehold.console.ExitCode;
@@ -27,7 +28,9 @@ import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -80,6 +83,7 @@ final class Settling {
   /** Waits for the effects of a plan, prints the status line, and returns the exit code. */
   int finish(Plan plan) throws Failure {
     boolean joined = awaitJoin();
+    terminal.print(plan.conclusion(joined));
     // The configuration is read again, because it now has the cluster's settings.
     LeaseholdConfig config = Configuration.read(Optional.empty()).config();
     if (joined && !LibvirtPart.usesPlugin()) {
@@ -97,6 +101,14 @@ final class Settling {
       await(
           Duration.ofSeconds(6L * config.ioTimeout() + 10),
           daemon -> isHealthy(daemon) && hasSettled(daemon, config));
+    }
+    if (joined
+        && plan.restartsDaemon()
+        && config.maintenance().usesOurSsh()
+        && ClusterKey.exists(machine.keyFile())) {
+      terminal.progress("waiting until the hosts have exchanged their ssh keys");
+      // Trying a login too early would count as an attack: sshd then refuses this host for a while.
+      await(Duration.ofSeconds(4L * config.ioTimeout() + 20), this::areSshKeysExchanged);
     }
     HostPrograms.Result status = statusOnceOthersAreProtected();
     List<String> guests = joined ? List.of() : LibvirtPart.withoutLeases(leases);
@@ -200,6 +212,25 @@ final class Settling {
               .flatMap(report -> report.outages().stream())
               .anyMatch(
                   outage -> outage.store().equals(store.path()) && isSurvived(outage, hasOthers));
+    } catch (IOException | LeaseException e) {
+      return true; // The status reports that the store cannot be read.
+    }
+  }
+
+  /** Whether this host and all other members that have ssh keys for migrations admit each other. */
+  private boolean areSshKeysExchanged(DaemonAnswer daemon) {
+    try {
+      LeaseStore store = leases.store();
+      Map<Long, String> admitted = new HashMap<>();
+      for (LeaderRecord member :
+          store.lockspace().map(LockspaceSnapshot::members).orElse(List.of())) {
+        HostRecord.readFor(store.records(), member)
+            .flatMap(it -> it.facts().ssh())
+            .filter(it -> it.age(HostPorts.clock().wallTime()).compareTo(SshKeys.LIFETIME) < 0)
+            .ifPresent(it -> admitted.put(member.ownerId(), it.admitted()));
+      }
+      String own = daemon.here().map(it -> admitted.getOrDefault(it.hostId(), "")).orElse("");
+      return !own.isEmpty() && admitted.values().stream().allMatch(own::equals);
     } catch (IOException | LeaseException e) {
       return true; // The status reports that the store cannot be read.
     }

@@ -56,8 +56,8 @@ import picocli.CommandLine.Parameters;
 
         A new cluster gets disk leases and high availability (HA), and its guests
         survive an outage of the storage. Each of its hosts gets the cluster key, with
-        ssh from another host, a watchdog, and an open UDP port. Options turn each
-        part off.
+        ssh from another host, a watchdog, an open UDP port, and ssh keys for
+        migrations. Options turn each part off.
 
         A cluster that an older version or sanlock has created gets only disk leases.
         The command names what it lacks, and adds the parts that options ask for.
@@ -166,7 +166,6 @@ public final class SetupCommand extends Subcommand {
       }
       plan.execute(terminal, settling::awaitJoin);
       if (!plan.isAbandoned()) {
-        terminal.print(plan.isEmpty() ? "" : "Done.\n");
         return finish(plan, settling, recovery.stillAwaited().orElse(List.of()), terminal);
       }
       terminal.print("Another host has just created the cluster, so this host joins it.\n");
@@ -188,6 +187,7 @@ public final class SetupCommand extends Subcommand {
     WatchdogPart.addTo(plan, site, choices);
     FirewallPart.addTo(plan, site, choices);
     LockRecoveryPart.addTo(plan, site, choices);
+    SshPart.addTo(plan, site, choices);
     if (site.isFounder()) {
       plan.step("", _ -> site.endFounding());
     }
@@ -235,6 +235,7 @@ public final class SetupCommand extends Subcommand {
     WatchdogPart.addRemovalTo(plan, machine);
     FirewallPart.addRemovalTo(plan, machine);
     LockRecoveryPart.addRemovalTo(plan, machine);
+    SshPart.addRemovalTo(plan, machine);
     terminal.print(plan.text());
     if (plan.isEmpty()) {
       return ExitCode.OK.number();

@@ -58,6 +58,12 @@ final class SetupOptions {
   @Option(names = "--no-lock-recovery", description = "Leave the NFS client alone.")
   boolean noLockRecovery;
 
+  @Option(names = "--ssh", description = "Exchange ssh keys for migrations with the other hosts.")
+  boolean ssh;
+
+  @Option(names = "--no-ssh", description = "Use only root's own ssh keys.")
+  boolean noSsh;
+
   @Option(
       names = "--join",
       paramLabel = "HOST",

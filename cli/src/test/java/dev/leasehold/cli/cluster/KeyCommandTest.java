@@ -50,7 +50,16 @@ class KeyCommandTest {
 
   private static HostRecord member(long hostId, String host, String... keys) {
     HostFacts facts =
-        new HostFacts("1", true, 0, List.of(), false, true, Optional.empty(), List.of(keys));
+        new HostFacts(
+            "1",
+            true,
+            0,
+            List.of(),
+            false,
+            true,
+            Optional.empty(),
+            List.of(keys),
+            Optional.empty());
     return new HostRecord(
         new Member(hostId, 1),
         Optional.empty(),

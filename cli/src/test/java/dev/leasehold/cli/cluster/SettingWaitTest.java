@@ -40,7 +40,8 @@ class SettingWaitTest {
 
   private static Optional<HostRecord> host(String restartGuests, boolean restartsItself) {
     Optional<HostSetup> setup = Optional.of(new HostSetup(List.of(), restartsItself));
-    HostFacts facts = new HostFacts("test", true, 0, List.of(), false, true, setup, List.of());
+    HostFacts facts =
+        new HostFacts("test", true, 0, List.of(), false, true, setup, List.of(), Optional.empty());
     ClusterSettings settings = new ClusterSettings(Map.of(Key.RESTART_GUESTS, restartGuests));
     return Optional.of(
         new HostRecord(

@@ -131,7 +131,7 @@ class SetupPlanTest {
     assertThat(plan.toDo())
         .singleElement()
         .asString()
-        .endsWith("Run here: ssh kvm1 leasehold key export | leasehold key import");
+        .endsWith("run here: ssh kvm1 leasehold key export | leasehold key import");
 
     assertThat(kvm2.machine.keyFile()).doesNotExist();
     assertThat(kvm2.hasHa()).isFalse();

@@ -21,6 +21,16 @@ public record MaintenanceSettings(
       new MaintenanceSettings(
           Duration.ofMinutes(5), "qemu+ssh://" + HOST + "/system", List.of("--auto-converge"));
 
+  private static final String OUR_SSH = "command=leasehold-ssh";
+
+  /** The URI that the setup sets for a host that is to have ssh keys for migrations. */
+  public static final String URI_WITH_OUR_SSH = DEFAULT.migrateUri() + "?" + OUR_SSH;
+
+  /** Whether root has agreed that the daemon exchanges ssh keys with the other hosts. */
+  public boolean usesOurSsh() {
+    return migrateUri.contains(OUR_SSH);
+  }
+
   /** Returns the libvirt URI of a host. */
   public String uriOf(String host) {
     return migrateUri.replace(HOST, host);

@@ -8,6 +8,7 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.SshKeys;
 import dev.leasehold.daemon.outage.OtherWatchdogClients;
 import dev.leasehold.daemon.outage.OutageReporter;
 import dev.leasehold.daemon.outage.StorageSpace;
@@ -19,8 +20,11 @@ import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.libvirt.leases.Log;
 import dev.leasehold.linux.Threads;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
@@ -33,12 +37,15 @@ import java.util.function.Supplier;
  */
 public final class ClusterService implements Service {
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
+  private static final Duration SSH_POLL_INTERVAL = Duration.ofSeconds(2);
+  private static final Duration SSH_RETRY_INTERVAL = Duration.ofSeconds(30);
 
   private final DaemonContext context;
   private final LeaseholdConfig config;
   private final HostSystem host;
   private final WitnessSocket witnesses;
   private final UnprotectedLibvirt unprotected;
+  private final SshAccess ssh;
   private final Cluster cluster;
   private final OutageReporter outages;
   private final StorageSpace space;
@@ -64,6 +71,7 @@ public final class ClusterService implements Service {
             context.kept()::reservePort,
             context.log()::warn);
     this.unprotected = new UnprotectedLibvirt(context, config);
+    this.ssh = SshAccess.here(context.manager().config().shownHostName());
     Supplier<HostFacts> facts =
         () ->
             new HostFacts(
@@ -74,7 +82,8 @@ public final class ClusterService implements Service {
                 unprotected.isConfirmed(),
                 unprotected.leasesNetworkDisks(),
                 Optional.of(HostSetup.of(config, context.kept().service().exists())),
-                witnesses.keyIds());
+                witnesses.keyIds(),
+                ssh.published());
 
     this.cluster =
         new Cluster(
@@ -137,7 +146,12 @@ public final class ClusterService implements Service {
 
   @Override
   public void start() {
-    // LibvirtService calls join() once it has libvirt's socket.
+    // LibvirtService calls join() once it has libvirt's socket. The ssh keys are read before that,
+    // so that this host's record does not lose them in a restart. A daemon that somebody runs by
+    // hand may have another configuration, and leaves root's keys alone.
+    if (context.kept().service().exists()) {
+      Threads.start("leasehold-ssh", this::followSshKeys);
+    }
   }
 
   /** Begins to join the store in the background, unless that has begun already. */
@@ -149,6 +163,36 @@ public final class ClusterService implements Service {
       witnesses.start(cluster::needsWitnesses, cluster::receive);
       Threads.start("leasehold-outage-risks", this::pollOutageRisks);
     }
+  }
+
+  private void followSshKeys() {
+    String warned = "";
+    while (!closed) {
+      try {
+        if (!config.maintenance().usesOurSsh()) {
+          ssh.end();
+          return;
+        }
+        Optional<ClusterKey> key = ClusterKey.find(ClusterKey.FILE);
+        if (key.isPresent()) {
+          ssh.update(key.get(), sshKeysOfMembers(), context.clock().wallTime());
+        }
+        warned = "";
+      } catch (IOException e) {
+        if (!Reason.of(e).equals(warned)) {
+          warned = Reason.of(e);
+          context.log().warn("the ssh keys for migrations are not up to date: " + warned);
+        }
+      }
+      context.tasks().sleep(warned.isEmpty() ? SSH_POLL_INTERVAL : SSH_RETRY_INTERVAL);
+    }
+  }
+
+  /** Returns nothing while no record is known, not even that of this host. */
+  private Optional<List<SshKeys>> sshKeysOfMembers() {
+    return Optional.of(cluster.hosts())
+        .filter(hosts -> !hosts.isEmpty())
+        .map(hosts -> hosts.stream().flatMap(it -> it.facts().ssh().stream()).toList());
   }
 
   private void pollOutageRisks() {

@@ -4,6 +4,7 @@ package dev.leasehold.ha.host;
 import dev.leasehold.cluster.config.MaintenanceSettings;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Topic;
+import dev.leasehold.cluster.key.SshKeys;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.ondisk.ShellWord;
 import java.util.ArrayList;
@@ -35,6 +36,9 @@ public final class HostConnections {
    */
   private static final int MAX_PARALLEL = 8;
 
+  private static final String CAUSE = "cause: ";
+  private static final String REMEDY = "remedy: ";
+
   private static final int TIMED_OUT = 124;
   private static final int NO_ADDRESS = 10;
   private static final int PORTS_CLOSED = 11;
@@ -56,7 +60,7 @@ public final class HostConnections {
 
   private static final Pattern OVER_SSH =
       Pattern.compile(
-          "qemu\\+(?:lib)?ssh2?://(?<login>(?:(?<user>\\w[\\w.-]*)@)?(?<host>\\w[\\w.-]*)(?::(?<port>\\d+))?)/.*");
+          "qemu\\+(?:lib)?ssh2?://(?:(?<user>\\w[\\w.-]*)@)?(?<host>\\w[\\w.-]*)(?::(?<port>\\d+))?/.*");
 
   /** The words by which libvirt, QEMU and ssh say that a connection has failed. */
   private static final Pattern CONNECTION_FAULT =
@@ -70,7 +74,8 @@ public final class HostConnections {
    * What is wrong between this host and another one.
    *
    * @param outward why no guest can migrate to that host
-   * @param back why no guest can migrate from that host to this one, as far as ssh could ask there
+   * @param back why no guest can migrate from that host to this one, as far as ssh could ask that
+   *     host
    */
   public record Attempt(String host, Optional<Problem> outward, Optional<Problem> back) {
     /** Returns the problems of both directions. */
@@ -111,25 +116,51 @@ public final class HostConnections {
   }
 
   private Attempt attemptOne(String host, boolean bothWays) {
-    // Another user's login would not show what root can do on that host.
-    boolean asksThere =
-        bothWays && sshUri(host).filter(it -> userOf(it).equals("root")).isPresent();
-    return new Attempt(host, fault(here, host), asksThere ? fault(host, here) : Optional.empty());
+    return new Attempt(host, fault(host), bothWays ? faultBack(host) : Optional.empty());
   }
 
-  private Optional<Problem> fault(String from, String to) {
+  /** Returns what {@code leasehold check --connection-to} answers to the host that has asked. */
+  public String answerTo(String host) {
+    return fault(host)
+        .map(it -> CAUSE + it.cause() + "\n" + REMEDY + it.remedy() + "\n")
+        .orElse("");
+  }
+
+  /** Asks another host to try its connections to this one, with its own settings and keys. */
+  private Optional<Problem> faultBack(String host) {
+    // Another user's login would not show what root can do on that host.
+    List<String> lines =
+        sshUri(host)
+            .filter(it -> userOf(it).equals("root"))
+            .flatMap(
+                _ ->
+                    bySsh(
+                        settings.usesOurSsh() ? SshKeys.PROGRAM : "ssh",
+                        host,
+                        List.of("leasehold", "check", "--connection-to", here)))
+            .map(command -> run(2 * LIMIT_SECONDS, command).lines())
+            .orElse(List.of());
+    return after(CAUSE, lines)
+        .map(it -> Topic.LIBVIRT.warning(it, after(REMEDY, lines).orElse("")));
+  }
+
+  private static Optional<String> after(String label, List<String> lines) {
+    return lines.stream()
+        .filter(it -> it.startsWith(label))
+        .findFirst()
+        .map(it -> it.substring(label.length()));
+  }
+
+  private Optional<Problem> fault(String to) {
     String uri = settings.uriOf(to);
     // Without no_tty, ssh would try empty passwords, which can lock the account.
     String batch = sshUri(to).isEmpty() ? "" : (uri.contains("?") ? "&" : "?") + "no_tty=1";
-    Outcome answer = run(from, "virsh", "--quiet", "--connect", uri + batch, "hostname");
+    Outcome answer = run("virsh", "--quiet", "--connect", uri + batch, "hostname");
     if (answer.code() == 0) {
       return answer.lines().reversed().stream()
           .filter(ShellWord::isHost)
           .findFirst()
-          .flatMap(name -> dataFault(from, to, name));
-    }
-    if (answer.code() == SSH_FAILED && !from.equals(here)) {
-      return Optional.empty();
+          .flatMap(name -> dataFault(to, name));
     }
     String error =
         answer.code() == TIMED_OUT || answer.lines().isEmpty()
@@ -141,40 +172,49 @@ public final class HostConnections {
     return Optional.of(
         Topic.LIBVIRT.warning(
             "libvirt on host %s cannot be reached from %s, so no guest can migrate that way: %s"
-                .formatted(to, from, error),
-            remedy(from, to, String.join(" ", answer.lines()))));
+                .formatted(to, here, error),
+            remedy(to, String.join(" ", answer.lines()))));
   }
 
-  private String remedy(String from, String to, String error) {
+  private String remedy(String to, String error) {
     String uri = settings.uriOf(to);
     if (error.contains(" resolve ")) {
       return "check the host's name; if it is right, "
-          + addAddress(from, to, uri.replaceFirst(".*?://(?:[^@/]*@)?([^:/]*).*", "$1"));
+          + addAddress(to, uri.replaceFirst(".*?://(?:[^@/]*@)?([^:/]*).*", "$1"));
     }
     Optional<Matcher> ssh = sshUri(to);
     if (ssh.isPresent()) {
       String host = ssh.get().group("host");
       String port = ssh.get().group("port");
       String login = (port == null ? "" : "-p " + port + " ") + userOf(ssh.get()) + "@" + host;
+      boolean isRefused =
+          error.contains("Host key verification failed") || error.contains("Permission denied (");
+      if (isRefused && settings.usesOurSsh()) {
+        return ("run \"leasehold setup --ssh DIRECTORY\" on %s. Both hosts need the same cluster"
+                    + " key and the right time, and sshd on %1$s must let root in with a key in"
+                    + " /root/.ssh/authorized_keys (PermitRootLogin forced-commands-only is"
+                    + " enough)")
+            .formatted(to);
+      }
       if (error.contains("IDENTIFICATION HAS CHANGED")) {
         return "only if you know why the host key of %s has changed, run on %s: ssh-keygen -R %s; ssh %s true"
             .formatted(
-                to, from, ShellWord.of(port == null ? host : "[" + host + "]:" + port), login);
+                to, here, ShellWord.of(port == null ? host : "[" + host + "]:" + port), login);
       }
-      if (error.contains("Host key verification failed") || error.contains("Permission denied (")) {
-        return ("run as root on %s: ls ~/.ssh/id_*.pub || ssh-keygen -t ed25519 -N '' -f"
-                + " ~/.ssh/id_ed25519; ssh-copy-id %s # if %s takes no password, append that"
-                + " .pub file to ~/.ssh/authorized_keys there")
-            .formatted(from, login, to);
+      if (isRefused) {
+        return settings.migrateUri().equals(MaintenanceSettings.DEFAULT.migrateUri())
+            ? "run on %s and on %s: leasehold setup --ssh DIRECTORY".formatted(here, to)
+            : "give root on %s a key without a passphrase, until this asks nothing there: ssh %s true"
+                .formatted(here, login);
       }
     }
     return "start %s on %s and open its port, or change migrate_uri, until this works for root on %s: virsh -c %s hostname"
-        .formatted(ssh.isPresent() ? "libvirt and sshd" : "libvirt", to, from, ShellWord.of(uri));
+        .formatted(ssh.isPresent() ? "libvirt and sshd" : "libvirt", to, here, ShellWord.of(uri));
   }
 
-  private static String addAddress(String from, String to, String name) {
+  private String addAddress(String to, String name) {
     return "run on %s, with the address of %s: echo ADDRESS %s >>/etc/hosts"
-        .formatted(from, to, ShellWord.of(name));
+        .formatted(here, to, ShellWord.of(name));
   }
 
   /**
@@ -182,15 +222,15 @@ public final class HostConnections {
    *
    * @param name the name that the destination's libvirt has for its host, and gives to the source
    */
-  private Optional<Problem> dataFault(String from, String to, String name) {
+  private Optional<Problem> dataFault(String to, String name) {
     if (settings.migrateOptions().stream().anyMatch(it -> it.matches("--(migrateuri|tunnel).*"))) {
       return Optional.empty();
     }
-    int code = run(from, "sh", "-c", TRY_PORTS, name).code();
+    int code = run("sh", "-c", TRY_PORTS, name).code();
     if ((code != NO_ADDRESS && code != PORTS_CLOSED) || hasOwnAddressOrPorts(to)) {
       return Optional.empty();
     }
-    String lead = "no guest can migrate from %s to %s, because ".formatted(from, to);
+    String lead = "no guest can migrate from %s to %s, because ".formatted(here, to);
     if (code == PORTS_CLOSED) {
       return Optional.of(
           Topic.LIBVIRT.warning(
@@ -202,10 +242,10 @@ public final class HostConnections {
         Topic.LIBVIRT.warning(
             lead
                 + "%s calls itself %s, which %s resolves to no address, or to a loopback address"
-                    .formatted(to, name, from),
+                    .formatted(to, name, here),
             name.startsWith("localhost")
                 ? "run on %s: hostnamectl set-hostname %s".formatted(to, ShellWord.of(to))
-                : addAddress(from, to, name)));
+                : addAddress(to, name)));
   }
 
   /**
@@ -213,9 +253,10 @@ public final class HostConnections {
    * ask the host, that host is assumed to be configured like this one.
    */
   private boolean hasOwnAddressOrPorts(String host) {
-    int code =
-        run(host, "grep", "-Eq", "^\\s*migration_(host|port_min)", "/etc/libvirt/qemu.conf").code();
-    return code == 0 || (code != 1 && !host.equals(here) && hasOwnAddressOrPorts(here));
+    List<String> grep =
+        List.of("grep", "-Eq", "^\\s*migration_(host|port_min)", "/etc/libvirt/qemu.conf");
+    int code = bySsh(host, grep).map(it -> run(LIMIT_SECONDS, it).code()).orElse(SSH_FAILED);
+    return code == 0 || (code != 1 && run(LIMIT_SECONDS, grep).code() == 0);
   }
 
   /**
@@ -223,18 +264,27 @@ public final class HostConnections {
    * if {@code migrate_uri} does not use ssh.
    */
   public Optional<List<String>> bySsh(String host, List<String> command) {
+    return bySsh("ssh", host, command);
+  }
+
+  private Optional<List<String>> bySsh(String ssh, String host, List<String> command) {
     return sshUri(host)
         .map(
             uri ->
-                List.of(
-                    "ssh",
-                    "-T",
-                    "-x",
-                    "-oBatchMode=yes",
-                    "-oConnectTimeout=" + LIMIT_SECONDS,
-                    "-oServerAliveInterval=" + LIMIT_SECONDS,
-                    "ssh://" + uri.group("login"),
-                    command.stream().map(ShellWord::of).collect(Collectors.joining(" "))));
+                Stream.of(
+                        ssh,
+                        "-T",
+                        "-x",
+                        "-oBatchMode=yes",
+                        "-oConnectTimeout=" + LIMIT_SECONDS,
+                        "-oServerAliveInterval=" + LIMIT_SECONDS,
+                        uri.group("port") == null ? "" : "-p" + uri.group("port"),
+                        uri.group("user") == null ? "" : "-l" + uri.group("user"),
+                        "--",
+                        uri.group("host"),
+                        command.stream().map(ShellWord::of).collect(Collectors.joining(" ")))
+                    .filter(word -> !word.isEmpty())
+                    .toList());
   }
 
   private Optional<Matcher> sshUri(String host) {
@@ -245,19 +295,15 @@ public final class HostConnections {
     return Optional.ofNullable(uri.group("user")).orElse("root");
   }
 
-  /** Runs a program on this host or on another one, in a session that has no terminal. */
-  private Outcome run(String host, String... program) {
-    List<String> limited =
-        new ArrayList<>(List.of("env", "LC_ALL=C", "timeout", "" + LIMIT_SECONDS));
-    limited.addAll(List.of(program));
-    Optional<List<String>> command =
-        host.equals(here) ? Optional.of(limited) : bySsh(host, limited);
-    if (command.isEmpty()) {
-      return new Outcome(SSH_FAILED, List.of());
-    }
-    String script = "setsid -w timeout -k 1 $0 \"$@\" 2>&1; printf '\\n%s\\n' $?";
-    List<String> all = new ArrayList<>(List.of("sh", "-c", script, "" + 2 * LIMIT_SECONDS));
-    all.addAll(command.get());
+  private Outcome run(String... command) {
+    return run(LIMIT_SECONDS, List.of(command));
+  }
+
+  /** Runs a program in a session that has no terminal. */
+  private Outcome run(int seconds, List<String> command) {
+    String script = "LC_ALL=C setsid -w timeout -k 1 $0 \"$@\" 2>&1; printf '\\n%s\\n' $?";
+    List<String> all = new ArrayList<>(List.of("sh", "-c", script, "" + seconds));
+    all.addAll(command);
     List<String> lines =
         programs.run(all.toArray(String[]::new)).orElse(List.of()).stream()
             .filter(line -> !line.isBlank())

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.setup;
+
+import dev.leasehold.cluster.config.MaintenanceSettings;
+import dev.leasehold.cluster.key.SshKeys;
+import dev.leasehold.console.Failure;
+import java.nio.file.Files;
+
+/**
+ * Plans the ssh keys for migrations (docs/decisions/0120-ssh-keys-for-migrations.md). The consent
+ * to them is a {@code migrate_uri} that names {@link SshKeys#PROGRAM}, and the daemon does the
+ * rest.
+ */
+final class SshPart {
+  private SshPart() {}
+
+  static void addTo(Plan plan, SiteSurvey site, Choices choices) throws Failure {
+    SetupHost machine = site.machine();
+    MaintenanceSettings settings = site.config().maintenance();
+    if (choices.ssh() == Choices.Choice.OFF) {
+      if (line(machine).isOurs()) {
+        addRemovalTo(plan, machine);
+        plan.restartDaemon();
+      }
+      return;
+    }
+    // Playbooks repeat the setup, which must not open a host that was set up without these keys.
+    boolean isAsked = choices.ssh() == Choices.Choice.ON;
+    boolean isDefault = site.hasDefaults() && (site.isFounder() || !site.isConfigured());
+    if (settings.usesOurSsh() || !(isAsked || isDefault)) {
+      return;
+    }
+    String obstacle = obstacle(site);
+    if (obstacle.isEmpty()) {
+      plan.step(
+          "hosts with the cluster key may log in to libvirt here as root, to migrate guests; the"
+              + " daemon keeps their ssh keys in /root/.ssh/authorized_keys",
+          _ -> line(machine).set(MaintenanceSettings.URI_WITH_OUR_SSH));
+      plan.restartDaemon();
+    } else if (isAsked) {
+      plan.addManualStep(
+          "this host gets no ssh keys for migrations, because %s, and run this again"
+              .formatted(obstacle));
+    }
+  }
+
+  /** Says why this host cannot have the keys, and what to do; empty if it can. */
+  private static String obstacle(SiteSurvey site) {
+    if (!site.config()
+        .maintenance()
+        .migrateUri()
+        .equals(MaintenanceSettings.DEFAULT.migrateUri())) {
+      return "it has a migrate_uri of its own. Remove that from " + site.machine().conf();
+    }
+    if (site.machine().usesPlugin()) {
+      return "libvirt uses its sanlock plugin. Change to lock_manager = \"lockd\"";
+    }
+    return Files.exists(site.machine().file("/usr/sbin/sshd"))
+        ? ""
+        : "it has no sshd. Install openssh-server";
+  }
+
+  /** Adds the steps that take the keys away. */
+  static void addRemovalTo(Plan plan, SetupHost machine) throws Failure {
+    ConfLine line = line(machine);
+    if (line.isOurs() || Files.exists(machine.file("/root/.ssh/leasehold"))) {
+      plan.step(
+          "the ssh keys for migrations are removed from /root/.ssh",
+          _ -> {
+            line.restore();
+            machine.programs().runOrFail(SshKeys.PROGRAM, "forget");
+          });
+    }
+  }
+
+  private static ConfLine line(SetupHost machine) {
+    return new ConfLine(machine.conf(), "migrate_uri", "migrate_uri");
+  }
+}
