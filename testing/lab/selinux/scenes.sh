@@ -76,7 +76,7 @@ case $1 in
 install)
   ok 'rpm --install --nodeps /root/leasehold-runtime.rpm /root/leasehold.rpm && semodule --list-modules' leasehold
   echo 'lock_manager = "lockd"' >>/etc/libvirt/qemu.conf
-  ok "systemctl restart libvirtd; leasehold setup --yes --accept shared --no-ha --sanlock-format --no-watchdog $leases; :" Done.
+  ok "systemctl restart libvirtd; leasehold setup --yes --accept shared --no-ha --sanlock-format --no-watchdog $leases; :" 'libvirt asks for leases'
   soon 'leasehold status' protected # a busy machine may answer too late for setup
   define kvm; define qemu
   start qemu; end qemu ;;

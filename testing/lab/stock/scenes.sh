@@ -78,11 +78,11 @@ refuses_second_start() {
 }
 
 names_missing_login() { # For a moment, root can log in only from kvm2 to kvm1.
-  on kvm1 mv /root/.ssh/known_hosts /root/known_hosts
-  prints kvm2 'leasehold check' 'on kvm1: .*ssh-copy-id root@kvm2' || fail 'check has not tried the way back'
+  on kvm1 mount --bind /bin/false /usr/bin/ssh
+  prints kvm2 'leasehold check' 'host kvm2 cannot be reached from kvm1' || fail 'check has not tried the way back'
   prints kvm2 'leasehold drain kvm1 --cold --dry-run' 'web1 would stay: the connection to kvm2 fails' ||
     fail 'the dry run has not tried the connection'
-  on kvm1 mv /root/known_hosts /root/.ssh/known_hosts
+  on kvm1 umount --lazy /usr/bin/ssh
 }
 
 scene_setup() { # After the README's two commands, "check" has nothing to add, and a second start is refused.

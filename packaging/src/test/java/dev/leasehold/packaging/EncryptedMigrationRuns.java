@@ -13,7 +13,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** Somebody records the network between two hosts, before and after the steps of SECURITY.md. */
+/**
+ * Somebody records the network between two hosts, before and after the steps of SECURITY.md. The
+ * hosts have only the ssh keys that the setup has arranged.
+ */
 @NeedsRoot
 @Execution(ExecutionMode.CONCURRENT)
 class EncryptedMigrationRuns {
@@ -43,10 +46,11 @@ class EncryptedMigrationRuns {
     try (DebianHost kvm1 = DebianHost.boot(directory, "kvm1", "trixie-ssh");
         DebianHost kvm2 = DebianHost.boot(directory, "kvm2", "trixie-ssh")) {
       kvm1.connectTo(kvm2);
-      kvm1.ok(TestScripts.command(EncryptedMigrationRuns.class, "join-by-ssh.sh", "1"));
-      kvm2.ok(TestScripts.command(EncryptedMigrationRuns.class, "join-by-ssh.sh", "2"));
+      kvm1.ok(TestScripts.command(EncryptedMigrationRuns.class, "prepare-host.sh", "1"));
+      kvm2.ok(TestScripts.command(EncryptedMigrationRuns.class, "prepare-host.sh", "2"));
       kvm1.until(SETUP);
-      kvm2.until(SETUP + " --join kvm1");
+      kvm1.ok("leasehold key export >/mnt/share/key");
+      kvm2.until(SETUP + " --key-file /mnt/share/key");
       startGuest(kvm1);
 
       kvm1.until("leasehold migrate --dry-run web1 kvm2");
@@ -56,13 +60,18 @@ class EncryptedMigrationRuns {
         host.ok("cat /mnt/share/line >>/etc/leasehold/leasehold.conf");
         host.ok("systemctl restart leasehold");
       }
-      kvm1.until("leasehold migrate --dry-run web1 kvm1");
-      assertThat(revealsSecret("leasehold migrate web1 kvm1", kvm1, kvm1)).isFalse();
+      kvm2.until("leasehold migrate --dry-run web1 kvm1");
+      assertThat(revealsSecret("leasehold migrate web1 kvm1", kvm2, kvm1)).isFalse();
       kvm1.until("leasehold drain --dry-run kvm1");
       assertThat(revealsSecret("leasehold drain kvm1", kvm1, kvm2)).isFalse();
       kvm1.ok("leasehold drain kvm1 --end");
-      kvm1.until("leasehold home --dry-run web1");
-      assertThat(revealsSecret("leasehold home web1", kvm1, kvm1)).isFalse();
+      kvm2.until("leasehold home --dry-run web1");
+      assertThat(revealsSecret("leasehold home web1", kvm2, kvm1)).isFalse();
+
+      String login = "virsh -c 'qemu+ssh://kvm1/system?command=leasehold-ssh' hostname";
+      kvm2.ok(login);
+      kvm1.ok("leasehold key new --stolen --force");
+      assertThat(kvm2.type(login).code()).as("a login under the stolen key").isNotZero();
     }
   }
 
@@ -93,7 +102,9 @@ class EncryptedMigrationRuns {
     typist.ok(command);
     assertThat(destination.ok("virsh domstate web1")).contains("running");
     // Packets are written in their order, so the recording is complete when it has this one.
-    typist.until("bash -c 'echo THE-END >/dev/udp/kvm2/9'; grep -q THE-END /run/packets");
+    typist.until(
+        "bash -c 'for h in kvm1 kvm2; do echo THE-END >/dev/udp/$h/9; done'; grep -q THE-END"
+            + " /run/packets");
     assertThat(typist.ok("systemctl stop record; cat /run/counts"))
         .contains("\n0 packets dropped by kernel");
     return typist.type("grep -q " + SECRET + " /run/packets").code() == 0;

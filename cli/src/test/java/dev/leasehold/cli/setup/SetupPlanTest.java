@@ -86,6 +86,44 @@ class SetupPlanTest {
     assertThat(kvm1.plan("yes").text()).isEqualTo("Nothing is to be changed on this host.\n");
   }
 
+  @Test
+  void sshKeysComeWithTheFirstSetupOfAHostOrOnRequest() throws Exception {
+    kvm1.write("/usr/sbin/sshd", "");
+    kvm2.write("/usr/sbin/sshd", "");
+    foundCluster();
+    assertThat(kvm1.site().config().maintenance().usesOurSsh()).isTrue();
+
+    kvm2.setUp("join=kvm1", "no-ssh");
+    kvm2.setUp("yes");
+    assertThat(kvm2.site().config().maintenance().usesOurSsh()).isFalse();
+    assertThat(kvm2.setUp("ssh").restartsDaemon()).isTrue();
+    assertThat(kvm2.site().config().maintenance().usesOurSsh()).isTrue();
+
+    kvm2.answer("leasehold-ssh forget", "");
+    kvm2.setUp("no-ssh");
+    assertThat(kvm2.site().config().maintenance().usesOurSsh()).isFalse();
+    assertThat(kvm2.commands).contains("leasehold-ssh forget");
+  }
+
+  @Test
+  void aMigrationUriOfTheSiteStays() throws Exception {
+    kvm1.write("/usr/sbin/sshd", "");
+    kvm1.write("/leasehold.conf", "migrate_uri = \"qemu+tls://{host}/system\"\n");
+    assertThat(kvm1.setUp().toDo()).isEmpty();
+    assertThat(kvm1.setUp("ssh").toDo()).hasSize(1);
+    assertThat(kvm1.site().config().maintenance().uriOf("kvm2"))
+        .isEqualTo("qemu+tls://kvm2/system");
+  }
+
+  @Test
+  void aSetupIsDoneOnlyIfTheHostHasJoinedAndHasTheKey() throws Exception {
+    foundCluster();
+    assertThat(kvm2.setUp("join=kvm9").conclusion(true)).doesNotContain("Done");
+    Plan plan = kvm2.setUp("join=kvm1");
+    assertThat(plan.conclusion(false)).doesNotContain("Done");
+    assertThat(plan.conclusion(true)).contains("Done");
+  }
+
   /** sanlock 5 checks only the record of its own host id, so none may be left in its format. */
   @Test
   void aNewLockspaceIsWhatAConversionLeaves() throws Exception {

@@ -191,9 +191,9 @@ public final class HostConnections {
           error.contains("Host key verification failed") || error.contains("Permission denied (");
       if (isRefused && settings.usesOurSsh()) {
         return ("run \"leasehold setup --ssh DIRECTORY\" on %s. Both hosts need the same cluster"
-                    + " key and the right time, and sshd on %1$s must let root in with a key in"
-                    + " /root/.ssh/authorized_keys (PermitRootLogin forced-commands-only is"
-                    + " enough)")
+                + " key and the right time, and sshd on %1$s must let root in with a key in"
+                + " /root/.ssh/authorized_keys (PermitRootLogin forced-commands-only is"
+                + " enough)")
             .formatted(to);
       }
       if (error.contains("IDENTIFICATION HAS CHANGED")) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.MaintenanceSettings;
 import dev.leasehold.ha.host.HostConnections.Attempt;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.linux.SystemProgram;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,8 +28,9 @@ class HostConnectionsTest {
 
   @BeforeEach
   void allWorks() throws IOException {
-    program("ssh", "for last; do :; done; echo 'A banner' >&2; ON=kvm2 sh -c \"$last\"");
-    program("virsh", "[ $ON = kvm1 ] && echo kvm2.lan || echo kvm1.lan");
+    program("ssh", "for last; do :; done; echo 'A banner' >&2; sh -c \"$last\"");
+    program("leasehold", "exit 0");
+    program("virsh", "echo kvm2.lan");
     program("getent", "echo '192.0.2.1  STREAM name'");
     program("bash", "echo 'connect: Connection refused' >&2; exit 1");
   }
@@ -40,29 +42,42 @@ class HostConnectionsTest {
 
   @ParameterizedTest
   @CsvSource({
-    "Host key verification failed., ssh-copy-id -p 2222 root@kvm1-m",
-    "Permission denied (publickey)., ssh-keygen -t ed25519",
-    "IDENTIFICATION HAS CHANGED! Host key verification failed., ssh-keygen -R '[kvm1-m]:2222'",
-    "ssh: Could not resolve hostname kvm1-m, echo ADDRESS kvm1-m >>/etc/hosts",
-    "Connection refused, virsh -c qemu+ssh://kvm1-m:2222/system hostname"
+    "Host key verification failed., ssh -p 2222 root@kvm2-m true",
+    "Permission denied (publickey)., ssh -p 2222 root@kvm2-m true",
+    "IDENTIFICATION HAS CHANGED! Host key verification failed., ssh-keygen -R '[kvm2-m]:2222'",
+    "ssh: Could not resolve hostname kvm2-m, echo ADDRESS kvm2-m >>/etc/hosts",
+    "Connection refused, virsh -c qemu+ssh://kvm2-m:2222/system hostname"
   })
-  void theWayBackIsTriedOnTheOtherHost(String error, String command) throws IOException {
-    program("virsh", "[ $ON = kvm1 ] || { echo 'error: " + error + "' >&2; exit 1; }");
-    Attempt attempt = attempt("qemu+ssh://{host}-m:2222/system");
-    assertThat(attempt.outward()).isEmpty();
-    assertThat(attempt.back().orElseThrow().cause())
-        .contains("host kvm1 cannot be reached from kvm2", error);
-    assertThat(attempt.back().orElseThrow().remedy()).contains("on kvm2", command);
+  void eachFaultHasItsRemedy(String error, String command) throws IOException {
+    program("virsh", "echo 'error: " + error + "' >&2; exit 1");
+    Problem problem = attempt("qemu+ssh://{host}-m:2222/system").outward().orElseThrow();
+    assertThat(problem.cause()).contains("host kvm2 cannot be reached from kvm1", error);
+    assertThat(problem.remedy()).contains("on kvm1", command);
   }
 
   @Test
-  void nothingIsSaidOfTheWayBackUnlessRootCanAskThere() throws IOException {
+  void theSetupMendsARefusedLogin() throws IOException {
+    program("virsh", "echo 'Permission denied (publickey).' >&2; exit 1");
+    for (String uri : List.of(SSH, MaintenanceSettings.URI_WITH_OUR_SSH)) {
+      assertThat(attempt(uri).outward().orElseThrow().remedy()).contains("leasehold setup --ssh");
+    }
+  }
+
+  @Test
+  void theOtherHostTriesTheWayBackIfRootCanAskIt() throws IOException {
     program("virsh", "exit 1");
-    assertThat(attempt(SSH).problems()).hasSize(2);
-    assertThat(attempt("qemu+tls://{host}/system").problems()).hasSize(1);
-    assertThat(attempt("qemu+ssh://admin@{host}/system").problems()).hasSize(1);
+    Files.writeString(bin.resolve("answer"), connections(SSH, "kvm2").answerTo("kvm1"));
+    program("leasehold", "[ \"$*\" = 'check --connection-to kvm1' ] && cat " + bin + "/answer");
+    Problem expected =
+        connections(SSH, "kvm2").attempt(List.of("kvm1"), false).getFirst().outward().orElseThrow();
+
+    assertThat(attempt(SSH).back()).contains(expected);
+    assertThat(attempt("qemu+tls://{host}/system").back()).isEmpty();
+    assertThat(attempt("qemu+ssh://admin@{host}/system").back()).isEmpty();
+    Files.move(bin.resolve("ssh"), bin.resolve("leasehold-ssh"));
     program("ssh", "exit 255");
-    assertThat(attempt(SSH).problems()).hasSize(1);
+    assertThat(attempt(SSH).back()).isEmpty();
+    assertThat(attempt(MaintenanceSettings.URI_WITH_OUR_SSH).back()).contains(expected);
   }
 
   @ParameterizedTest
@@ -77,7 +92,6 @@ class HostConnectionsTest {
     program(name, script);
     Attempt attempt = attempt(SSH);
     assertThat(attempt.outward().orElseThrow().remedy()).contains(command);
-    assertThat(attempt.back()).isPresent();
     assertThat(attempt(SSH, "--p2p", "--tunnelled").problems()).isEmpty();
     program("ssh", "case $* in *qemu.conf) exit 0 ;; *) exit 255 ;; esac");
     assertThat(attempt(SSH).outward()).isEmpty();
@@ -89,14 +103,16 @@ class HostConnectionsTest {
   }
 
   private Attempt attempt(String uri, String... options) {
-    List<String> prefix = List.of("env", "ON=kvm1", "PATH=" + bin + ":/usr/bin:/bin");
+    return connections(uri, "kvm1", options).attempt(List.of("kvm2"), true).getFirst();
+  }
+
+  private HostConnections connections(String uri, String here, String... options) {
+    List<String> prefix = List.of("env", "PATH=" + bin + ":/usr/bin:/bin");
     SystemProgram programs =
         argv ->
             SystemProgram.within(90)
                 .run(Stream.concat(prefix.stream(), Stream.of(argv)).toArray(String[]::new));
     MaintenanceSettings settings = new MaintenanceSettings(Duration.ZERO, uri, List.of(options));
-    return new HostConnections(settings, "kvm1", programs)
-        .attempt(List.of("kvm2"), true)
-        .getFirst();
+    return new HostConnections(settings, here, programs);
   }
 }

@@ -1,12 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=sh
-# join-by-ssh.sh HOST_ID: prepares one of two connected hosts, on which root logs in to the other by ssh.
+# prepare-host.sh HOST_ID: prepares one of two connected hosts, between which root has no login.
 set -e
 printf '%s\n' '127.0.0.1 localhost' '10.9.0.1 kvm1' '10.9.0.2 kvm2' >/etc/hosts
-[ -e /mnt/share/key ] || ssh-keygen -q -t ed25519 -N '' -f /mnt/share/key
-install -D -m 600 /mnt/share/key /root/.ssh/id_ed25519
-cp /mnt/share/key.pub /root/.ssh/authorized_keys
-ssh-keyscan kvm1 kvm2 >/root/.ssh/known_hosts
 
 # These hosts are one machine, and their share is not on a network.
 echo "0000000000000000000000000000000$1" >/etc/machine-id
