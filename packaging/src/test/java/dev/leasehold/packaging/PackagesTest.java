@@ -289,6 +289,7 @@ class PackagesTest {
             "bin/make-cache",
             "bin/daemon",
             "bin/selinux",
+            "bin/leasehold-ssh",
             "bin/before-upgrade",
             "bin/before-removal")) {
       Path path = Tool.SOURCES.resolve("packaging/src/main/files/" + file);

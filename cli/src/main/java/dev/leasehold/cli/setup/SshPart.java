@@ -28,6 +28,9 @@ final class SshPart {
     boolean isAsked = choices.ssh() == Choices.Choice.ON;
     boolean isDefault = site.hasDefaults() && (site.isFounder() || !site.isConfigured());
     if (settings.usesOurSsh() || !(isAsked || isDefault)) {
+      if (isAsked && !hasKey(machine)) {
+        plan.restartDaemon(); // An earlier setup may have been interrupted before the restart.
+      }
       return;
     }
     String obstacle = obstacle(site);
@@ -63,7 +66,7 @@ final class SshPart {
   /** Adds the steps that take the keys away. */
   static void addRemovalTo(Plan plan, SetupHost machine) throws Failure {
     ConfLine line = line(machine);
-    if (line.isOurs() || Files.exists(machine.file("/root/.ssh/leasehold"))) {
+    if (line.isOurs() || hasKey(machine)) {
       plan.step(
           "the ssh keys for migrations are removed from /root/.ssh",
           _ -> {
@@ -71,6 +74,10 @@ final class SshPart {
             machine.programs().runOrFail(SshKeys.PROGRAM, "forget");
           });
     }
+  }
+
+  private static boolean hasKey(SetupHost machine) {
+    return Files.exists(machine.file("/root/.ssh/leasehold"));
   }
 
   private static ConfLine line(SetupHost machine) {

@@ -99,6 +99,10 @@ class SetupPlanTest {
     assertThat(kvm2.setUp("ssh").restartsDaemon()).isTrue();
     assertThat(kvm2.site().config().maintenance().usesOurSsh()).isTrue();
 
+    assertThat(kvm2.plan("ssh").restartsDaemon()).as("until the daemon has made a key").isTrue();
+    kvm2.write("/root/.ssh/leasehold/key", "");
+    assertThat(kvm2.plan("ssh").restartsDaemon()).isFalse();
+
     kvm2.answer("leasehold-ssh forget", "");
     kvm2.setUp("no-ssh");
     assertThat(kvm2.site().config().maintenance().usesOurSsh()).isFalse();
