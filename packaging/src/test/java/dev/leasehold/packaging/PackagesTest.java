@@ -29,6 +29,7 @@ class PackagesTest {
   private static final List<String> MUST_HAVE =
       List.of(
           "/usr/bin/leasehold",
+          "/usr/bin/leasehold-ssh",
           "/usr/lib/leasehold/sbin/sanlock",
           "/usr/lib/leasehold/sbin/virt-sanlock-cleanup",
           "/usr/lib/leasehold/share/man/man8/sanlock.8.gz",
@@ -288,6 +289,7 @@ class PackagesTest {
             "bin/make-cache",
             "bin/daemon",
             "bin/selinux",
+            "bin/leasehold-ssh",
             "bin/before-upgrade",
             "bin/before-removal")) {
       Path path = Tool.SOURCES.resolve("packaging/src/main/files/" + file);
