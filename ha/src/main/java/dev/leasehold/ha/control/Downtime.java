@@ -13,8 +13,7 @@ import java.util.Optional;
  * @param dueSince since when the guest could have been started. A wait for its own host, or for an
  *     earlier group of {@code restart_first}, does not count
  * @param blockedSince since when this host has known an obstacle to the start
- * @param leftSince since when this host has left the guest to other hosts, because it has another
- *     guest of the same {@code --apart} group
+ * @param leftSince since when this host has left the guest to a host that the placement prefers
  * @param isDown whether the obstacle has lasted so long that it is reported
  */
 public record Downtime(

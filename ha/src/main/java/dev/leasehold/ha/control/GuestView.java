@@ -2,6 +2,7 @@
 package dev.leasehold.ha.control;
 
 import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.ha.placement.FailoverPlan;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.RunId;
@@ -152,8 +153,8 @@ public record GuestView(
    *     the guest after whose start {@code auto_start_delay} has yet to pass
    * @param awaited a guest of an earlier group whose {@code restart_wait} is not over
    * @param takesReservedRoom whether the guest would use memory that is kept for other guests
-   * @param isPoorChoice whether this host has, or is to get, another guest of the same {@code
-   *     --apart} group, has no carrier on the guest's network, or has a doubt
+   * @param precedence the other host to which the placement has given the guest
+   * @param shunsOwnHost see {@link FailoverPlan#shunsOwnHost}
    * @param mayAskForFencing false if another guest has just asked for the fencing of its host
    */
   public record Turn(
@@ -163,12 +164,22 @@ public record GuestView(
       Optional<String> earlierGuest,
       Optional<Awaited> awaited,
       boolean takesReservedRoom,
-      boolean isPoorChoice,
+      Optional<FailoverPlan.Precedence> precedence,
+      boolean shunsOwnHost,
       boolean mayAskForFencing) {
 
     /** The turn of a guest that waits for no start. */
     static final Turn NONE =
-        new Turn(0, false, false, Optional.empty(), Optional.empty(), false, false, false);
+        new Turn(
+            0,
+            false,
+            false,
+            Optional.empty(),
+            Optional.empty(),
+            false,
+            Optional.empty(),
+            false,
+            false);
   }
 
   /**

@@ -233,7 +233,7 @@ final class Move extends Operation {
         && (end == End.CRASHED
             || end == End.UNKNOWN
             || record.run().isArrival()
-            || !route.orElseThrow().restarts().containsAll(record.restarts()));
+            || !route.orElseThrow().restarts().containsAll(record.restartTimes()));
   }
 
   private boolean isOfThisRun(GuestRecord record) {
@@ -356,7 +356,7 @@ final class Move extends Operation {
             new Route(
                 host,
                 record.isPresent() && offerOf(host).isPresent(),
-                record.map(GuestRecord::restarts).orElse(List.of()),
+                record.map(GuestRecord::restartTimes).orElse(List.of()),
                 definition,
                 process.isPaused(),
                 "",
@@ -703,7 +703,7 @@ final class Move extends Operation {
             new Route(
                 move.host(),
                 true,
-                move.record().restarts(),
+                move.record().restartTimes(),
                 ports.definitions().find(uuid, name()).map(Definition.Local::written),
                 process.isPaused(),
                 move.cause(),

@@ -43,7 +43,9 @@ import static dev.leasehold.ha.control.GuestState.WAITING_FOR_HOST;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.placement.FailoverPlan;
 import dev.leasehold.ha.placement.Veto;
+import dev.leasehold.ha.record.CountedRestart;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
@@ -53,6 +55,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * The part of {@link GuestMachine} that decides whether and when this host restarts a guest. Like
@@ -63,8 +66,8 @@ import java.util.Optional;
  * can have written to its disks since ({@link LeaseEvidence}).
  *
  * <p>Hosts do not talk to each other. Each goes through the lost guests in the same order, and
- * starts those for which it has room and gets the claim. The claim is a lease that lets only one
- * host restart a guest.
+ * starts those that the {@link FailoverPlan} gives to it. It starts the others too if their targets
+ * do not. The claim is a lease that lets only one host restart a guest.
  */
 final class RestartRules {
   /** For this long, a host that may be coming back has the first right to restart its guests. */
@@ -74,10 +77,13 @@ final class RestartRules {
   private static final Duration DESTINATION_FIRST = Duration.ofMinutes(3);
 
   /**
-   * How long a host that is a {@linkplain GuestView.Turn#isPoorChoice poor choice} leaves a guest
-   * to the other hosts. The hosts see the end of a lease up to two io timeouts apart.
+   * How long one turn of a {@link FailoverPlan.Precedence} lasts. The hosts see the end of a lease
+   * up to two io timeouts apart.
    */
-  private static final Duration BETTER_HOST_FIRST = Duration.ofSeconds(30);
+  private static final Duration TURN = Duration.ofSeconds(30);
+
+  /** The obstacles that keep only this host from starting a guest. */
+  private static final Set<GuestReason> ONLY_HERE = Set.of(NO_ROOM, HOST_DRAINED, HOST_UNFIT);
 
   /**
    * How long other hosts get to start a guest that this host cannot start, before this host reports
@@ -128,9 +134,9 @@ final class RestartRules {
     return forMaintenance()
         .or(() -> forHeldLease(found))
         .or(() -> forAnotherHost(found))
-        .or(() -> refusal(found).or(this::forRoom).map(this::unlessOthersWait))
+        .or(() -> refusal(found).or(this::forRoom).map(it -> unlessOthersWait(it, found)))
         .or(this::forEarlierGroup)
-        .or(() -> forBetterHost(found))
+        .or(() -> forReservedRoom(found))
         .map(held -> again(found, held))
         .orElseGet(() -> inTurn(found, Action.RESTART));
   }
@@ -315,6 +321,17 @@ final class RestartRules {
         && found.filter(it -> !it.leases().isStillHeld()).isEmpty();
   }
 
+  /** Whether a decision keeps a lost guest down for a reason that the other hosts have too. */
+  static boolean holdsOnAllHosts(Decision decision) {
+    GuestReason reason = decision.reason();
+    boolean isBlocked = decision.downtime().flatMap(Downtime::blockedSince).isPresent();
+    return reason == HOST_SHUT_DOWN
+        || (isBlocked
+            && !ONLY_HERE.contains(reason)
+            && reason != START_FAILED
+            && reason != OVERDUE);
+  }
+
   // ---- what holds a restart back, in the order in which it is asked ----
 
   /** Returns the examination of the record, unless it is older than the loss. */
@@ -455,7 +472,9 @@ final class RestartRules {
             || liveness == Liveness.REPLACED
             || liveness == Liveness.LEFT
             || cluster().isAlive(record.run().machine());
-    return mayBeBack && !host.isOver(downtime.since(), OWN_HOST_FIRST);
+    return mayBeBack
+        && !host.isOver(downtime.since(), OWN_HOST_FIRST)
+        && !view.turn().shunsOwnHost();
   }
 
   /** Whether this host has only just joined the lease store. */
@@ -511,7 +530,7 @@ final class RestartRules {
   }
 
   private Decision vetoed(Veto veto, Optional<Instant> pausedUntil) {
-    List<Instant> recent = record.recentRestarts(host.now());
+    List<CountedRestart> recent = record.recentRestarts(host.now());
     return switch (veto) {
       case PAUSED -> blocked(FAILOVER_PAUSED, pausedUntil.orElseThrow());
       case UNFIT -> blocked(RECORD_UNFIT, record.guest().unfit().orElseThrow().message());
@@ -521,7 +540,7 @@ final class RestartRules {
               String.join(", ", record.leases().stream().map(RecordedLease::disk).toList()));
       case BOUND -> blocked(BOUND, record.guest().bound(), record.run().host());
       case NOT_FENCED -> notFenced();
-      case TOO_OFTEN -> blocked(TOO_OFTEN, recent.size(), recent.getFirst().plusSeconds(3600));
+      case TOO_OFTEN -> blocked(TOO_OFTEN, recent.size(), recent.getFirst().at().plusSeconds(3600));
     };
   }
 
@@ -576,30 +595,39 @@ final class RestartRules {
   }
 
   /**
-   * Replaces a refusal that concerns only this host with the wait for an earlier restart group, if
-   * there is such a wait. Another host may start the guest afterwards, so no alarm is due yet.
+   * Replaces a refusal that concerns only this host with the wait for an earlier restart group or
+   * for the guest's target. Another host may start the guest afterwards, so no alarm is due yet.
    */
-  private Decision unlessOthersWait(Decision refused) {
-    return !downtime.isDown()
-            && List.of(NO_ROOM, HOST_DRAINED, HOST_UNFIT).contains(refused.reason())
-        ? forEarlierGroup().orElse(refused)
+  private Decision unlessOthersWait(Decision refused, Examination found) {
+    return !downtime.isDown() && ONLY_HERE.contains(refused.reason())
+        ? forEarlierGroup().or(() -> forTarget(found)).orElse(refused)
         : refused;
   }
 
-  /** Passes over a guest for which the placement has found a better host. */
-  private Optional<Decision> forBetterHost(Examination found) {
-    if (isSameHost() || targetOfDrain(found).isPresent()) {
-      return Optional.empty();
-    }
-    if (view.turn().takesReservedRoom()) {
-      return Optional.of(waiting(LEFT_TO_OTHERS));
-    }
-    if (!view.turn().isPoorChoice()
-        || host.isOver(downtime.leftSince().orElse(host.nanos()), BETTER_HOST_FIRST)) {
-      return Optional.empty();
-    }
-    Decision left = waiting(LEFT_TO_OTHERS);
-    return Optional.of(left.during(left.downtime().orElseThrow().leftAt(host.nanos())));
+  /** Passes over a guest that would take the memory which the placement has given to others. */
+  private Optional<Decision> forReservedRoom(Examination found) {
+    return view.turn().takesReservedRoom() && !isSameHost() && isPlaced(found)
+        ? Optional.of(waiting(LEFT_TO_OTHERS))
+        : Optional.empty();
+  }
+
+  /** Leaves a guest to the host that the placement has chosen, but only for a while. */
+  private Optional<Decision> forTarget(Examination found) {
+    long since = downtime.leftSince().orElse(host.nanos());
+    return view.turn()
+        .precedence()
+        .filter(it -> !host.isOver(since, TURN.multipliedBy(it.turns())))
+        .filter(
+            _ -> isPlaced(found) && (!view.isFromThisMachine(record) || view.turn().shunsOwnHost()))
+        .map(it -> waiting(LEFT_TO_HOST, it.host()))
+        .map(left -> left.during(left.downtime().orElseThrow().leftAt(host.nanos())));
+  }
+
+  /**
+   * Whether the placement chooses the guest's host, which it does unless a cold move has named one.
+   */
+  private boolean isPlaced(Examination found) {
+    return targetOfDrain(found).isEmpty();
   }
 
   /** Starts a guest that nothing holds back, once its turn has come. */
@@ -615,7 +643,13 @@ final class RestartRules {
     if (view.progress().attempts().notBefore().filter(at -> host.nanos() - at < 0).isPresent()) {
       return again(found, waiting(QUEUED));
     }
-    return view.turn().isOpen() && host.mayStart() ? starting().withAction(start) : waiting(QUEUED);
+    if (!view.turn().isOpen() || !host.mayStart()) {
+      return waiting(QUEUED);
+    }
+    // The target's time begins only now, because it has to wait for the same earlier guests.
+    return forTarget(found)
+        .map(left -> again(found, left))
+        .orElseGet(() -> starting().withAction(start));
   }
 
   // ---- the three kinds of decision ----

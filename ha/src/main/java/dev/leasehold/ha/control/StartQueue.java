@@ -5,7 +5,6 @@ import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.FailoverPlan;
 import dev.leasehold.ha.record.GuestRecord;
-import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.lease.Member;
 import java.time.Duration;
@@ -19,7 +18,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 
 /**
  * Keeps the order and the memory of one host's starts. In each round the scheduler shows it the
@@ -44,20 +42,24 @@ final class StartQueue {
   private final RestartGroups groups;
   private final Map<Member, Long> fencingAskedAt = new HashMap<>();
 
-  private Optional<Plan> plan = Optional.empty();
   private Optional<Start> lastStart = Optional.empty();
 
   // The following fields describe the present round.
   private final List<GuestController> starting = new ArrayList<>();
   private final Set<UUID> waiting = new HashSet<>();
   private final Set<UUID> passed = new HashSet<>();
+
+  /** The lost guests that no host may start for now, so that no room is kept for them. */
+  private final Set<UUID> held = new HashSet<>();
+
+  /** The plans with and without the {@link #held} guests, once a guest has needed them. */
+  private final Map<Boolean, FailoverPlan> plans = new HashMap<>();
+
   private Optional<GuestController> firstPending = Optional.empty();
   private boolean isRoomAwaited;
 
   /** The MiB that this host has left for guests; empty until a guest asks for its turn. */
   private Optional<Long> left = Optional.empty();
-
-  private record Plan(MembershipView hosts, FailoverPlan placement) {}
 
   private record Start(String guest, long endedAt) {}
 
@@ -87,6 +89,8 @@ final class StartQueue {
     starting.clear();
     waiting.clear();
     passed.clear();
+    held.clear();
+    plans.clear();
     for (GuestController guest : due) {
       if (guest.inProgress().isStart()) {
         starting.add(guest);
@@ -101,11 +105,12 @@ final class StartQueue {
                   passed.add(guest.uuid());
                 }
               });
+      if (guest.decision().filter(RestartRules::holdsOnAllHosts).isPresent()) {
+        held.add(guest.uuid());
+      }
     }
     long now = ports.nanos();
     fencingAskedAt.values().removeIf(at -> now - at >= ROUTINE.toNanos());
-    plan = plan.filter(_ -> !waiting.isEmpty());
-    plan.ifPresent(it -> it.placement().retain(waiting));
     firstPending = Optional.empty();
     isRoomAwaited = false;
   }
@@ -132,7 +137,8 @@ final class StartQueue {
     Optional<FailoverPlan> placement =
         record
             .filter(_ -> seemsLost && waiting.contains(guest.uuid()))
-            .map(it -> planFor(it, cluster.orElseThrow()));
+            .map(it -> held.contains(it.uuid()))
+            .map(isHeld -> plans.computeIfAbsent(isHeld, it -> plan(it, cluster.orElseThrow())));
     Predicate<GuestRecord> waits = it -> !passed.contains(it.uuid());
     return new GuestView.Turn(
         room,
@@ -146,13 +152,8 @@ final class StartQueue {
             .or(() -> delayedBy(guest)),
         groups.awaitedBy(guest.rank()),
         placement.filter(it -> it.takesReservedRoom(record.orElseThrow(), room, waits)).isPresent(),
-        placement
-            .filter(
-                it ->
-                    it.isLastChoice(record.orElseThrow())
-                        || it.sharesHostWithGroup(
-                            record.orElseThrow(), guestsHere(cluster.orElseThrow()), waits))
-            .isPresent(),
+        placement.flatMap(it -> it.precedence(record.orElseThrow())),
+        placement.filter(it -> it.shunsOwnHost(record.orElseThrow())).isPresent(),
         overdue.filter(host -> !fencingAskedAt.containsKey(host)).isPresent());
   }
 
@@ -221,47 +222,31 @@ final class StartQueue {
     return MemoryCapacity.of(ports.settings().restarts(), installed, committed).memory();
   }
 
-  private Stream<GuestRecord> records() {
-    return all.stream().flatMap(it -> it.record().stream());
-  }
-
-  /** Returns the guests that run on this host, or are being started on it. */
-  private Stream<GuestRecord> guestsHere(ClusterSnapshot cluster) {
-    return Stream.concat(
-        records()
-            .filter(
-                it -> it.run().end() == End.NONE && it.run().member().equals(cluster.hosts().me())),
-        starting.stream().flatMap(it -> it.record().stream()));
-  }
-
   /**
-   * Places a lost guest together with all others that wait. No room is kept for guests that wait
-   * for the reboot of another host.
+   * Places the lost guests.
+   *
+   * @param withHeld whether the plan is for a guest that was held in the last round. The end of a
+   *     reboot wait or a confirmed fencing frees many guests at once, so it must have the others
+   *     too
    */
-  private FailoverPlan planFor(GuestRecord lost, ClusterSnapshot cluster) {
+  private FailoverPlan plan(boolean withHeld, ClusterSnapshot cluster) {
     MembershipView hosts = cluster.hosts();
-    if (plan.filter(it -> it.hosts().equals(hosts) && it.placement().covers(lost)).isEmpty()) {
-      FailoverFacts known = cluster.facts();
-      FailoverFacts facts =
-          new FailoverFacts(
-              known.records(),
-              known.offers(),
-              known.policies(),
-              it -> hosts.liveness(it).isLive(),
-              known.rank(),
-              known.now());
-      List<GuestRecord> together =
-          records()
-              .filter(it -> waiting.contains(it.uuid()) && RecordedLeases.seemsLost(it, hosts))
-              .filter(
-                  it ->
-                      !it.run().end().isMaintenance()
-                          || it.run().machine().equals(lost.run().machine()))
-              .toList();
-      plan =
-          Optional.of(
-              new Plan(hosts, new FailoverPlan(facts, together, ports.settings().machine())));
-    }
-    return plan.orElseThrow().placement();
+    FailoverFacts known = cluster.facts();
+    // A controller's record may be newer than the snapshot's.
+    List<GuestRecord> records = all.stream().flatMap(it -> it.record().stream()).toList();
+    FailoverFacts facts =
+        new FailoverFacts(
+            records,
+            known.offers(),
+            known.policies(),
+            it -> hosts.liveness(it).isLive(),
+            known.rank(),
+            known.now());
+    List<GuestRecord> together =
+        records.stream()
+            .filter(it -> waiting.contains(it.uuid()) && RecordedLeases.seemsLost(it, hosts))
+            .filter(it -> withHeld || !held.contains(it.uuid()))
+            .toList();
+    return new FailoverPlan(facts, together, ports.settings().machine());
   }
 }

@@ -3,6 +3,7 @@ package dev.leasehold.ha.control;
 
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.ha.record.CountedRestart;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord;
@@ -67,10 +68,11 @@ final class Starter {
       throws IOException {
     // The restart is counted first: if the guest crashes this host, nothing can be written later.
     Instant now = ports.clock().wallTime();
-    List<Instant> restarts =
+    CountedRestart counted = new CountedRestart(now, CountedRestart.Death.of(lost.run()));
+    List<CountedRestart> restarts =
         !mayHaveCausedItsLoss(lost, hosts)
             ? lost.restarts()
-            : Stream.concat(lost.recentRestarts(now).stream(), Stream.of(now)).toList();
+            : Stream.concat(lost.recentRestarts(now).stream(), Stream.of(counted)).toList();
     String machine = ports.settings().machine();
     String former = lost.run().machine();
     Leftovers left = former.equals(machine) ? lost.leftovers() : lost.leftovers().leaving(former);

@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.placement;
 
+import dev.leasehold.ha.record.CountedRestart.Death;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.Policy;
 import dev.leasehold.lease.Member;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.function.ToIntFunction;
+import java.util.stream.Collectors;
 
 /**
  * What is known of all guests and hosts at one moment. {@link Placement} and {@link
@@ -83,6 +87,36 @@ public record FailoverFacts(
         .filter(offer -> offer.isFresh(now) && isAlive.test(offer.member()))
         .sorted(Comparator.comparing(Offer::host).thenComparing(Offer::machine))
         .toList();
+  }
+
+  /** Returns the offer of the live host that is restarting a guest now. */
+  Optional<Offer> starterOf(GuestRecord guest) {
+    return guest
+        .starter()
+        .filter(isAlive)
+        .flatMap(starter -> offers.stream().filter(it -> it.member().equals(starter)).findFirst());
+  }
+
+  /** Returns the guests that run or are being restarted on each live machine. */
+  Map<String, List<GuestRecord>> guestsByMachine() {
+    Map<String, List<GuestRecord>> guests = new HashMap<>();
+    for (GuestRecord guest : running()) {
+      guests.computeIfAbsent(guest.run().machine(), _ -> new ArrayList<>()).add(guest);
+    }
+    for (GuestRecord guest : records) {
+      starterOf(guest)
+          .ifPresent(it -> guests.computeIfAbsent(it.machine(), _ -> new ArrayList<>()).add(guest));
+    }
+    return guests;
+  }
+
+  /** Returns each machine's deaths of the last hour, as far as they have cost an HA guest. */
+  Map<String, Set<Death>> recentDeaths() {
+    return records.stream()
+        .flatMap(guest -> guest.restarts().stream())
+        .filter(restart -> restart.isRecent(now))
+        .flatMap(restart -> restart.death().stream())
+        .collect(Collectors.groupingBy(Death::machine, Collectors.toSet()));
   }
 
   /** Returns the guests that run on live hosts, with or without HA. */

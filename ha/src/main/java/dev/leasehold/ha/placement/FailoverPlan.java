@@ -2,122 +2,124 @@
 package dev.leasehold.ha.placement;
 
 import dev.leasehold.ha.placement.Placement.Choice;
+import dev.leasehold.ha.record.CountedRestart.Death;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
-import dev.leasehold.ha.record.Verdicts;
+import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 
 /**
- * This host's part of the {@link Placement} of the guests that are lost. It makes a failover end as
- * the failover check has predicted, although the hosts do not talk to each other.
+ * One host's view of the {@link Placement} of the guests that are lost. It makes a failover end as
+ * the failover check has forecast, although the hosts do not talk to each other.
  *
- * <p>A host does not wait for the chosen host of a guest. It takes any guest, unless that would use
- * up memory which the placement has given to another guest here. So a slow host delays little, and
- * a small guest does not take the only host on which a later guest could run. Not thread-safe.
+ * <p>Nobody keeps or publishes a plan. Each host makes it anew from the store, also in the middle
+ * of a failover, and gets the same targets: every host starts its guests in the order of the
+ * placement, so the target of the next guest has just the room that the forecast gave it, and no
+ * other host has more. A plan only says who goes first. Safety does not depend on it. Immutable.
  */
 public final class FailoverPlan {
-  private final FailoverFacts facts;
-  private final Placement placement;
-  private final String machine;
-  private final Set<UUID> known = new HashSet<>();
-  private final Map<UUID, Choice> choices = new HashMap<>();
-
-  /** Places those of the lost guests that no rule keeps from a failover. */
-  public FailoverPlan(FailoverFacts facts, List<GuestRecord> lost, String machine) {
-    this.facts = facts;
-    this.placement = new Placement(facts);
-    this.machine = machine;
-    lost.forEach(guest -> known.add(guest.uuid()));
-    List<GuestRecord> leaving =
-        lost.stream()
-            .filter(guest -> FailoverForecast.obstacleAtSource(guest, true, facts).isEmpty())
-            .toList();
-    placement.of(leaving).forEach(choice -> choices.put(choice.guest().uuid(), choice));
-  }
-
-  /** Whether the plan was made with this guest. */
-  public boolean covers(GuestRecord guest) {
-    return known.contains(guest.uuid());
-  }
-
-  /** Forgets the guests that are no longer lost. */
-  public void retain(Set<UUID> lost) {
-    known.retainAll(lost);
-    choices.keySet().retainAll(lost);
-  }
-
-  private boolean targetsThisHost(Choice choice) {
-    return choice.target().filter(host -> host.machine().equals(machine)).isPresent();
-  }
-
   /**
-   * The guests for which this host reserves memory while it considers a guest that the placement
-   * has not given to it.
+   * Another host's first right to a guest.
+   *
+   * @param host the name of the guest's target
+   * @param turns 1 if this host is next after the target, and 2 if a better host is next
    */
-  private List<GuestRecord> expected(GuestRecord guest, Predicate<GuestRecord> waits) {
-    Choice own = choices.get(guest.uuid());
-    return own != null && targetsThisHost(own)
-        ? List.of()
-        : choices.values().stream()
-            .filter(this::targetsThisHost)
-            .map(Choice::guest)
-            .filter(waits)
-            .toList();
+  public record Precedence(String host, int turns) {}
+
+  private final Placement placement;
+  private final Map<UUID, Precedence> precedences = new HashMap<>();
+
+  /** The guests whose target is this host. */
+  private final List<GuestRecord> own = new ArrayList<>();
+
+  /**
+   * Places those of the lost guests that no rule keeps from a failover.
+   *
+   * @param machine the id of this host
+   */
+  public FailoverPlan(FailoverFacts facts, List<GuestRecord> lost, String machine) {
+    this.placement = new Placement(facts);
+    Placement.Round round = placement.newRound();
+    reserveUnpublished(facts, round);
+    for (GuestRecord guest : lost.stream().sorted(FailoverFacts.order(facts.rank())).toList()) {
+      Optional<Offer> starter = facts.starterOf(guest);
+      if (starter.isPresent()) {
+        if (!starter.get().machine().equals(machine)) {
+          precedences.put(guest.uuid(), new Precedence(starter.get().host(), 1));
+        }
+      } else if (FailoverForecast.obstacleAtSource(guest, true, facts).isEmpty()) {
+        Choice choice = round.choose(guest, _ -> true);
+        choice.target().ifPresent(it -> note(guest, it, machine, round));
+        round.take(choice);
+      }
+    }
+  }
+
+  /** A host publishes its room only some time after a start, but the records show it at once. */
+  private static void reserveUnpublished(FailoverFacts facts, Placement.Round round) {
+    Map<String, List<GuestRecord>> guests = facts.guestsByMachine();
+    for (Offer offer : round.offers()) {
+      long recorded =
+          guests.getOrDefault(offer.machine(), List.of()).stream()
+              .mapToLong(it -> it.guest().memory())
+              .sum();
+      round.reserve(offer.machine(), Math.max(0, recorded - offer.room().committed()));
+    }
+  }
+
+  private void note(GuestRecord guest, Offer target, String machine, Placement.Round round) {
+    if (target.machine().equals(machine)) {
+      own.add(guest);
+      return;
+    }
+    List<String> better = round.betterThan(machine, guest);
+    // After a failed start, a host that is as good as the target does not wait for another attempt.
+    if (!guest.tried() || !better.isEmpty()) {
+      boolean isNext = better.stream().allMatch(target.machine()::equals);
+      precedences.put(guest.uuid(), new Precedence(target.host(), isNext ? 1 : 2));
+    }
+  }
+
+  /** Returns the host that goes first; empty if this host need not wait for another. */
+  public Optional<Precedence> precedence(GuestRecord guest) {
+    return Optional.ofNullable(precedences.get(guest.uuid()));
   }
 
   /**
-   * Whether a guest would take memory that this host keeps for other guests.
+   * Whether a guest's own host has lost its first right, because it has died once more within an
+   * hour. A host without a watchdog keeps that right, because the others could not start the guest.
+   */
+  public boolean shunsOwnHost(GuestRecord lost) {
+    return lost.run().watchdog()
+        && Death.of(lost.run())
+            .filter(last -> !Set.of(last).containsAll(placement.deathsOf(last.machine())))
+            .isPresent();
+  }
+
+  /**
+   * Whether a guest whose target is not this host would take memory that this host keeps for its
+   * own part of the plan.
    *
    * @param room the free memory of this host, in MiB
    * @param waits whether a guest still waits, and may yet be started here
    */
   public boolean takesReservedRoom(GuestRecord guest, long room, Predicate<GuestRecord> waits) {
-    List<GuestRecord> expected = expected(guest, waits);
+    if (own.stream().anyMatch(it -> it.uuid().equals(guest.uuid()))) {
+      return false;
+    }
+    List<GuestRecord> expected = own.stream().filter(waits).toList();
     long reserved = expected.stream().mapToLong(it -> it.guest().memory()).sum();
     return (reserved > 0 && guest.guest().memory() > Math.max(0, room - reserved))
         || (hasHugePages(guest) && expected.stream().anyMatch(this::hasHugePages));
   }
 
-  /**
-   * Whether the placement has chosen another host, and either the guest's network has no carrier on
-   * this host, or this host has a doubt and the chosen host has none.
-   */
-  public boolean isLastChoice(GuestRecord guest) {
-    Choice choice = choices.get(guest.uuid());
-    Verdicts own = facts.offerOf(machine).map(Offer::verdicts).orElse(Verdicts.NONE);
-    return choice != null
-        && choice.target().isPresent()
-        && !targetsThisHost(choice)
-        && (own.deadLink(guest).isPresent()
-            || (own.doubt(guest).isPresent() && choice.doubt().isEmpty()));
-  }
-
   private boolean hasHugePages(GuestRecord guest) {
     return placement.hugePagesOf(guest).isPresent();
-  }
-
-  /**
-   * Whether a guest would share this host with another guest of its group, although it may find a
-   * better host.
-   *
-   * @param here the guests that run on this host, or are being started on it
-   */
-  public boolean sharesHostWithGroup(
-      GuestRecord guest, Stream<GuestRecord> here, Predicate<GuestRecord> waits) {
-    String group = facts.policyOf(guest).apart();
-    Choice own = choices.get(guest.uuid());
-    if (group.isEmpty() || (own != null && targetsThisHost(own) && own.isBesideMate())) {
-      return false;
-    }
-    return Stream.concat(here, expected(guest, waits).stream())
-        .anyMatch(
-            it -> !it.uuid().equals(guest.uuid()) && facts.policyOf(it).apart().equals(group));
   }
 }

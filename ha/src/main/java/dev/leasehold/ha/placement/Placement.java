@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.placement;
 
+import dev.leasehold.ha.record.CountedRestart.Death;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
@@ -16,19 +17,20 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * Chooses a new host for each guest that leaves its present host. The failover check, a real
- * failover and a drain all use this choice.
+ * Chooses a host for each guest that needs one. The failover check, a real failover, a drain and a
+ * start by hand all use this choice.
  *
  * <p>The guests are placed one by one, in the order of a failover. A host can take a guest if it is
  * neither paused nor drained, has a libvirt that works, has checked the guest and found no veto,
- * and still has room for it. Among those hosts, the guest goes to the one with the fewest guests of
- * its group, and then to the one with the most free memory. A host on which the guest's network has
- * no carrier comes after those, and a host with a doubt is the last choice. Does no I/O. Immutable.
+ * and still has room for it. Among those hosts, the guest goes to one with the least {@link
+ * Drawbacks}, then to its home, and then to the one with the most free memory. Does no I/O.
+ * Immutable.
  */
 public final class Placement {
   /** The most groups of hosts for which an obstacle names what they lack. */
@@ -74,10 +76,25 @@ public final class Placement {
   /** A group of guests that are kept apart, on one host. */
   private record Group(String name, String machine) {}
 
+  /**
+   * What speaks against a host that can take a guest, the gravest first.
+   *
+   * @param isFlapping whether the host has died more than once within an hour
+   * @param mates how many guests of the guest's group the host has
+   */
+  private record Drawbacks(boolean hasDoubt, boolean lacksCarrier, boolean isFlapping, int mates) {
+    static final Comparator<Drawbacks> LEAST_FIRST =
+        Comparator.comparing(Drawbacks::hasDoubt)
+            .thenComparing(Drawbacks::lacksCarrier)
+            .thenComparing(Drawbacks::isFlapping)
+            .thenComparingInt(Drawbacks::mates);
+  }
+
   private final FailoverFacts facts;
+  private final Map<String, Set<Death>> deaths;
   private final List<Offer> takers;
 
-  /** How many guests of each group run on each host. */
+  /** How many guests of each group run or start on each host. */
   private final Map<Group, Integer> mates = new HashMap<>();
 
   /** Creates the placement for the cluster as it is at one moment. */
@@ -87,11 +104,16 @@ public final class Placement {
         facts.liveOffers().stream()
             .filter(offer -> takesGuests(facts.policyOf(offer.machine()), facts))
             .toList();
-    for (GuestRecord guest : facts.running()) {
-      String group = facts.policyOf(guest).apart();
-      if (!group.isEmpty()) {
-        mates.merge(new Group(group, guest.run().machine()), 1, Integer::sum);
-      }
+    this.deaths = facts.recentDeaths();
+    facts
+        .guestsByMachine()
+        .forEach((machine, guests) -> guests.forEach(it -> countMate(mates, it, machine)));
+  }
+
+  private void countMate(Map<Group, Integer> counts, GuestRecord guest, String machine) {
+    String group = facts.policyOf(guest).apart();
+    if (!group.isEmpty()) {
+      counts.merge(new Group(group, machine), 1, Integer::sum);
     }
   }
 
@@ -106,7 +128,7 @@ public final class Placement {
    * @return a choice for each guest, in the order of a failover
    */
   public List<Choice> of(Collection<GuestRecord> guests) {
-    Round round = new Round(false);
+    Round round = new Round();
     List<Choice> choices = new ArrayList<>();
     for (GuestRecord guest : guests.stream().sorted(FailoverFacts.order(facts.rank())).toList()) {
       Choice choice = round.choose(guest, _ -> true);
@@ -116,36 +138,40 @@ public final class Placement {
     return choices;
   }
 
-  /**
-   * Begins the placement of a drain, which goes through the guests itself. A guest's home counts
-   * for more than free memory here. In a failover it does not, because no host waits for another.
-   */
+  /** Begins a placement whose caller goes through the guests itself. */
   public Round newRound() {
-    return new Round(true);
+    return new Round();
+  }
+
+  /** Returns the deaths of a machine in the last hour. */
+  Set<Death> deathsOf(String machine) {
+    return deaths.getOrDefault(machine, Set.of());
   }
 
   /**
    * Chooses the host on which a person's start puts a guest that runs nowhere. That is its last
-   * host if possible. If no other host has checked the guest, it is the one with the most room.
+   * host, unless that is unable or flapping. No host checks a stopped guest in advance, so a host
+   * that has not checked the guest is a candidate too, after those that have.
    */
   public Choice forStart(GuestRecord guest) {
-    Choice checked = newRound().choose(guest, _ -> true);
-    List<Offer> able =
-        takers.stream()
-            .filter(it -> it.obstacle().isEmpty())
-            .filter(it -> it.room().lacks(guest.guest().memory(), Optional.empty()).isEmpty())
-            .toList();
-    return able.stream()
-        .filter(it -> it.machine().equals(guest.run().machine()))
-        .findFirst()
-        .or(checked::target)
-        .or(
-            () ->
-                able.stream()
-                    .filter(it -> !it.verdicts().hasChecked(guest))
-                    .max(Comparator.comparingLong(it -> it.room().memory())))
-        .map(it -> new Choice(guest, Optional.of(it), Optional.empty(), false, false))
-        .orElse(checked);
+    Round round = new Round();
+    Predicate<TargetHost> isLast = host -> host.offer.machine().equals(guest.run().machine());
+    boolean isBound = !guest.guest().bound().isEmpty();
+    return round.hosts.stream()
+        .filter(host -> host.offer.obstacle().isEmpty())
+        .filter(host -> host.room.lacks(guest.guest().memory(), hugePagesOf(guest)).isEmpty())
+        .filter(isLast.or(host -> !isBound && host.offer.verdicts().obstacle(guest).isEmpty()))
+        .min(
+            Comparator.<TargetHost, Boolean>comparing(host -> isFlapping(host.offer))
+                .thenComparing(host -> !isLast.test(host))
+                .thenComparing(host -> host.isPending(guest))
+                .thenComparing(round.bestFirst(guest)))
+        .map(host -> new Choice(guest, Optional.of(host.offer), Optional.empty(), false, false))
+        .orElseGet(() -> round.choose(guest, _ -> true));
+  }
+
+  private boolean isFlapping(Offer host) {
+    return deathsOf(host.machine()).size() > 1;
   }
 
   /** Returns the huge pages that a guest takes, as its own host has published them. */
@@ -194,11 +220,7 @@ public final class Placement {
     /** The hosts to which the guests of a machine may go, by the id of that machine. */
     private final Map<String, List<TargetHost>> othersThan = new HashMap<>();
 
-    private final boolean prefersHomes;
-
-    private Round(boolean prefersHomes) {
-      this.prefersHomes = prefersHomes;
-    }
+    private Round() {}
 
     /** Chooses a guest's target among the allowed hosts. Only {@link #take} uses up its room. */
     public Choice choose(GuestRecord guest, Predicate<Offer> isAllowed) {
@@ -209,14 +231,12 @@ public final class Placement {
     public Choice choose(GuestRecord guest, long memory, Predicate<Offer> isAllowed) {
       Optional<HugePages> pages = hugePagesOf(guest);
       String group = facts.policyOf(guest).apart();
-      List<TargetHost> others =
-          othersThan.computeIfAbsent(
-              guest.run().machine(),
-              own -> hosts.stream().filter(host -> !host.offer.machine().equals(own)).toList());
+      List<TargetHost> others = othersFor(guest);
+      Comparator<TargetHost> order = bestFirst(guest);
       TargetHost best = null;
       for (TargetHost host : others) {
         // The search for an obstacle comes last, because it costs most.
-        if ((best == null || isBetter(host, best, guest, group))
+        if ((best == null || order.compare(host, best) < 0)
             && isAllowed.test(host.offer)
             && host.obstacle(guest, memory, pages).isEmpty()) {
           best = host;
@@ -246,10 +266,7 @@ public final class Placement {
       if (!choice.target().get().verdicts().isArriving(guest)) {
         reserve(machine, guest.guest().memory(), hugePagesOf(guest));
       }
-      String group = facts.policyOf(guest).apart();
-      if (!group.isEmpty()) {
-        groups.merge(new Group(group, machine), 1, Integer::sum);
-      }
+      countMate(groups, guest, machine);
     }
 
     /** Takes so many MiB of a machine's room, for a guest without a record. */
@@ -270,24 +287,48 @@ public final class Placement {
       return hosts.stream().map(host -> host.offer.withRoom(host.room)).toList();
     }
 
-    private boolean isBetter(TargetHost host, TargetHost than, GuestRecord guest, String group) {
-      boolean isSure = host.doubt(guest).isEmpty();
-      if (isSure != than.doubt(guest).isEmpty()) {
-        return isSure;
-      }
-      boolean isConnected = host.offer.verdicts().deadLink(guest).isEmpty();
-      if (isConnected != than.offer.verdicts().deadLink(guest).isEmpty()) {
-        return isConnected;
-      }
-      int moreMates = groupMembersOn(host, group) - groupMembersOn(than, group);
-      if (moreMates == 0 && prefersHomes && isHome(host, guest) != isHome(than, guest)) {
-        return isHome(host, guest);
-      }
-      return moreMates == 0 ? host.room.memory() > than.room.memory() : moreMates < 0;
+    /**
+     * Returns the machines that can take a guest and have lesser drawbacks than the given one. If
+     * that one cannot take the guest, those are all that can.
+     */
+    List<String> betterThan(String machine, GuestRecord guest) {
+      Optional<HugePages> pages = hugePagesOf(guest);
+      List<TargetHost> able =
+          othersFor(guest).stream()
+              .filter(host -> host.obstacle(guest, guest.guest().memory(), pages).isEmpty())
+              .toList();
+      Optional<TargetHost> given =
+          able.stream().filter(host -> host.offer.machine().equals(machine)).findFirst();
+      Comparator<TargetHost> order = byDrawbacks(guest);
+      return able.stream()
+          .filter(host -> given.isEmpty() || order.compare(host, given.get()) < 0)
+          .map(host -> host.offer.machine())
+          .toList();
     }
 
-    private boolean isHome(TargetHost host, GuestRecord guest) {
-      return host.offer.host().equalsIgnoreCase(Home.nameOf(guest, facts.policyOf(guest)));
+    private List<TargetHost> othersFor(GuestRecord guest) {
+      return othersThan.computeIfAbsent(
+          guest.run().machine(),
+          own -> hosts.stream().filter(host -> !host.offer.machine().equals(own)).toList());
+    }
+
+    private Comparator<TargetHost> bestFirst(GuestRecord guest) {
+      String home = Home.nameOf(guest, facts.policyOf(guest));
+      return byDrawbacks(guest)
+          .thenComparing(host -> !host.offer.host().equalsIgnoreCase(home))
+          .thenComparingLong(host -> -host.room.memory());
+    }
+
+    private Comparator<TargetHost> byDrawbacks(GuestRecord guest) {
+      String group = facts.policyOf(guest).apart();
+      return Comparator.comparing(
+          host ->
+              new Drawbacks(
+                  host.doubt(guest).isPresent(),
+                  host.offer.verdicts().deadLink(guest).isPresent(),
+                  isFlapping(host.offer),
+                  groupMembersOn(host, group)),
+          Drawbacks.LEAST_FIRST);
     }
 
     private int groupMembersOn(TargetHost host, String group) {

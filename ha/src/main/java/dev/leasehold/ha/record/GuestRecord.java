@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  * run has {@linkplain Run#end ended}.
  *
  * @param leases the exclusive leases of the guest's disks
- * @param restarts the times of the last few failovers of the guest
+ * @param restarts the last few failovers of the guest
  * @param tried whether a host has found the guest lost and has tried to start it, without success
  *     so far
  * @param starter the host that is trying to start the guest, or that has died in that attempt
@@ -35,7 +35,7 @@ public record GuestRecord(
     Traits guest,
     Run run,
     List<RecordedLease> leases,
-    List<Instant> restarts,
+    List<CountedRestart> restarts,
     boolean tried,
     Optional<Member> starter,
     Optional<FirmwareVersion> firmware,
@@ -58,7 +58,7 @@ public record GuestRecord(
       Traits guest,
       Run run,
       List<RecordedLease> leases,
-      List<Instant> restarts,
+      List<CountedRestart> restarts,
       boolean tried,
       Optional<Member> starter,
       Optional<FirmwareVersion> firmware,
@@ -365,9 +365,14 @@ public record GuestRecord(
     return guest.unleased().isEmpty();
   }
 
+  /** The times of the guest's {@link #restarts}. */
+  public List<Instant> restartTimes() {
+    return restarts.stream().map(CountedRestart::at).toList();
+  }
+
   /** The guest's restarts in the hour before {@code now}, the oldest first. */
-  public List<Instant> recentRestarts(Instant now) {
-    return restarts.stream().filter(now.minusSeconds(3600)::isBefore).toList();
+  public List<CountedRestart> recentRestarts(Instant now) {
+    return restarts.stream().filter(it -> it.isRecent(now)).toList();
   }
 
   /** Returns the value of {@code former} for the guest's next record, which has these disks. */
@@ -519,8 +524,8 @@ public record GuestRecord(
    * @param by the host whose attempt is under way; empty once it has failed
    */
   public GuestRecord attempted(
-      List<RecordedLease> present, List<Instant> times, Optional<Member> by) {
-    return new GuestRecord(guest, run, present, times, true, by, firmware, home, destination);
+      List<RecordedLease> present, List<CountedRestart> counted, Optional<Member> by) {
+    return new GuestRecord(guest, run, present, counted, true, by, firmware, home, destination);
   }
 
   /**

@@ -14,7 +14,7 @@ import java.util.UUID;
  * move by a person overrides its id, so the later of the two wins, and no clocks are compared.
  *
  * <p>A home is a host's name, so it outlives a reinstallation of that host. No decision about a
- * lease or a restart depends on it.
+ * lease depends on it, nor whether a guest is restarted.
  *
  * @param host the name of the home; empty if that is the host of the recorded run
  * @param overridden the id of the assignment that the guest had when a person last moved it

@@ -87,7 +87,7 @@ final class RecordFormat {
             .put("unfit", guest.unfit().map(UnfitReason::message).orElse(""))
             .put("digest", guest.digest())
             .putItems("lease", record.leases().stream().map(RecordFormat::fields).toList())
-            .putAll("restarts", record.restarts())
+            .putAll("restarts", record.restarts().stream().map(CountedRestart::text).toList())
             .put("tried", record.tried());
     guest.definition().putInto(head);
     record.home().putInto(head);
@@ -146,7 +146,7 @@ final class RecordFormat {
             head.get("digest", Long::parseLong)),
         runIn(head),
         held,
-        head.all("restarts", StoredTime::parse),
+        head.all("restarts", CountedRestart::parse),
         head.get("tried", Boolean::parseBoolean),
         head.find("starter", RecordFormat::member),
         firmwareIn(head),

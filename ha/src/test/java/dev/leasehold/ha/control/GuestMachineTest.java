@@ -375,7 +375,15 @@ class GuestMachineTest {
                 false,
                 GuestView.Attempts.NONE),
             new GuestView.Turn(
-                100, false, true, Optional.empty(), Optional.empty(), false, false, isOverdue));
+                100,
+                false,
+                true,
+                Optional.empty(),
+                Optional.empty(),
+                false,
+                Optional.empty(),
+                false,
+                isOverdue));
     Decision decision = GuestMachine.decide(view);
     last = Optional.of(decision);
     return decision;

@@ -11,6 +11,7 @@ import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.ha.placement.Placement.Choice;
+import dev.leasehold.ha.record.CountedRestart;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
@@ -131,6 +132,48 @@ class FailoverForecastTest {
     List.of("a", "b", "c", "zdns").forEach(name -> runs(name, 1, 600));
     offer(9999, 1300, 1000);
     assertThat(placed()).containsExactly("zdns kvm2", "a kvm3", "b kvm2", "c -");
+  }
+
+  /** Notes in a guest's record that it was restarted after a death of kvm2. */
+  private void wasLostWithKvm2(String name, int generation, long secondsAgo) {
+    GuestRecord guest = SampleRecords.on(3, true, SampleRecords.of(name, 1, "", 0));
+    CountedRestart.Death death = new CountedRestart.Death("m2", new Member(2, generation));
+    CountedRestart restart = new CountedRestart(THEN.minusSeconds(secondsAgo), Optional.of(death));
+    records.add(guest.attempted(guest.leases(), List.of(restart), Optional.empty()));
+  }
+
+  @Test
+  void aHostThatHasDiedTwiceWithinAnHourComesLast() {
+    runs("a", 1, 100);
+    runs("b", 1, 100);
+    offer(0, 900, 100);
+    wasLostWithKvm2("long ago", 1, 3600);
+    wasLostWithKvm2("one", 2, 3599);
+    wasLostWithKvm2("in the same death", 2, 3599);
+    assertThat(placed()).containsExactly("a kvm2", "b kvm2");
+
+    wasLostWithKvm2("another", 3, 1);
+    assertThat(placed()).containsExactly("a kvm3", "b kvm2");
+  }
+
+  @Test
+  void aStoppedGuestStartsOnItsLastHostUnlessThatIsFlappingOrFull() {
+    offer(100, 200, 300, 99);
+    GuestRecord stopped =
+        SampleRecords.on(2, true, SampleRecords.of("a", 100, "", 0))
+            .ended(GuestRecord.End.ON_PURPOSE);
+    assertThat(hostToStart(stopped)).isEqualTo("kvm2");
+    assertThat(hostToStart(SampleRecords.on(4, true, stopped))).isEqualTo("kvm3");
+
+    wasLostWithKvm2("one", 1, 2);
+    wasLostWithKvm2("another", 2, 1);
+    assertThat(hostToStart(stopped)).isEqualTo("kvm3");
+    GuestRecord bound = SampleRecords.of("bound", 100, "a local disk", 0);
+    assertThat(hostToStart(SampleRecords.on(2, true, bound))).isEqualTo("kvm2");
+  }
+
+  private String hostToStart(GuestRecord guest) {
+    return new Placement(facts()).forStart(guest).target().orElseThrow().host();
   }
 
   @Test

@@ -148,7 +148,7 @@ class GuestStoreTest {
             WEB.guest(),
             WEB.run(),
             List.of(new GuestRecord.RecordedLease("a", "/a", 1), WEB.leases().getFirst()),
-            List.of(THEN),
+            List.of(new CountedRestart(THEN, CountedRestart.Death.of(WEB.run()))),
             true,
             Optional.of(SampleRecords.KVM1),
             Optional.empty(),
@@ -188,7 +188,7 @@ class GuestStoreTest {
           for (GuestRecord record : store.records()) {
             var _ = new DiskSuccession(record).refusal("web", domain);
             record.leases().forEach(lease -> new StoreAddress("/a").lease(lease.name()));
-            record.restarts().forEach(GuestStoreTest::computeWith);
+            record.restarts().forEach(it -> computeWith(it.at()));
             computeWith(record.run().since());
           }
         });

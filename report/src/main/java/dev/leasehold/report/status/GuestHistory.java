@@ -37,7 +37,7 @@ public record GuestHistory(
     return new GuestHistory(
         record.uuid(),
         record.run().since(),
-        record.restarts(),
+        record.restartTimes(),
         Stream.of(record.uuid().toString(), record.run().machine())
             .flatMap(what -> policies.apply(what).pauseAt(now).stream())
             .max(Comparator.naturalOrder()),

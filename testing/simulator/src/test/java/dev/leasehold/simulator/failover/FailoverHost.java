@@ -44,6 +44,9 @@ final class FailoverHost {
     /** The host's check has a doubt about each guest, whatever its libvirt then does. */
     DOUBTS,
 
+    /** After a boot the host can prove that its host id is its own, and so joins again early. */
+    PHYSICAL,
+
     /** libvirt has an {@code auto_start_delay} of a minute. */
     START_DELAY,
     /** Each read of a guest's record takes longer than a line of a scenario. */

@@ -262,15 +262,34 @@ final class SimDaemon {
     }
   }
 
-  private void join() throws LeaseException {
+  private void join() throws IOException, LeaseException {
     Name name = Name.of(LeaseholdConfig.LOCKSPACE);
     if (!isShuttingDown && manager.lockspaces().find(name).isEmpty()) {
       LockspaceSpec spec = new LockspaceSpec(name, host.hostId(), world.store().lockspacePath(), 0);
+      Member former = host.selves().get(spec.hostId());
+      if (host.traits().contains(FailoverHost.Trait.PHYSICAL)
+          && former != null
+          && nextJoin.predecessor().isEmpty()) {
+        nextJoin = nextJoin.withPredecessor(provenPredecessor(former));
+      }
       LockspaceView joined = manager.lockspaces().addLockspace(spec, nextJoin);
       host.selves().put(spec.hostId(), new Member(spec.hostId(), joined.generation()));
       Predecessor self = Predecessor.unproven(manager.config().hostName(), joined.generation());
       nextJoin = JoinOptions.DEFAULT.withPredecessor(self);
       host.log("has joined " + world.store().path() + " in generation " + joined.generation());
+    }
+  }
+
+  /** Returns what a physical host has noted before its boot. */
+  private Predecessor provenPredecessor(Member former) throws IOException, LeaseException {
+    Duration timeout = world.settings().timing().io();
+    try (BlockStore file = storage.open(world.store().lockspacePath(), timeout)) {
+      LeaseArea area = new LeaseArea(file, 0, Geometry.SECTOR_512);
+      LeaderRecord last =
+          DeltaRecords.read(area, Name.of(LeaseholdConfig.LOCKSPACE), host.hostId(), timeout);
+      return new Predecessor(last.resourceName(), former.generation());
+    } catch (StorageException e) {
+      throw new IOException(e.getMessage(), e);
     }
   }
 
