@@ -156,6 +156,11 @@ record DemoLibvirt(DemoLibvirt.Starter starter)
   }
 
   @Override
+  public Map<UUID, String> names() {
+    return Map.of();
+  }
+
+  @Override
   public Map<UUID, GuestNote.Autostart> autostarts() {
     return Map.of();
   }

@@ -48,9 +48,9 @@ import picocli.CommandLine.Parameters;
         HOST has died instead, the command first frees its leases, as "leasehold
         fenced" does.
 
-        The command refuses while HOST is alive, and while it is the last host on
-        which some guest has run. If the daemon of a retired host is started again,
-        that host joins as usual.
+        The command refuses while HOST is alive, and while it is the last host of some
+        guest. If the daemon of a retired host is started again, that host joins as
+        usual.
         """,
     footer =
         """
@@ -261,10 +261,10 @@ public final class RetireCommand extends Subcommand {
       }
       throw new Failure(
           ExitCode.NO,
-          ("host %s is not retired, because it is the last host on which these guests have"
-               + " run:%s%n\"leasehold status\" says what a failover waits for. To bring any other"
-               + " guest here: leasehold migrate GUEST. To leave these guests down: leasehold"
-               + " retire %s --force")
+          ("host %s is not retired, because it is the last host of these guests:%s%n\"leasehold"
+                  + " status\" says what a failover waits for. To bring any other guest here:"
+                  + " leasehold migrate GUEST. To leave these guests down: leasehold retire %s"
+                  + " --force")
               .formatted(host, list, ShellWord.of(name)));
     }
   }

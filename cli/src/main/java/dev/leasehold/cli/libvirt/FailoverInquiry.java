@@ -256,6 +256,7 @@ public final class FailoverInquiry {
         .filter(
             it ->
                 it.isListed()
+                    && it.hasRun()
                     && it.guest().definition().presence() == Definition.Presence.DEFINED
                     && !it.run().host().equals(here))
         .forEach(it -> hosts.put(it.uuid(), it.run().host()));

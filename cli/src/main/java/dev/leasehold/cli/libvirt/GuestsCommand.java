@@ -393,7 +393,7 @@ public final class GuestsCommand extends Subcommand {
             && !defined.isEmpty()
             && disksIn(defined).equals(disks)
             && !disksIn(running).equals(disks);
-    return isEditPending || hasNewerDisks ? defined : running;
+    return isEditPending || hasNewerDisks || running.isEmpty() ? defined : running;
   }
 
   private static List<String> disksIn(String xml) {

@@ -7,6 +7,7 @@ import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.ha.control.Convergence;
 import dev.leasehold.ha.record.Request;
 import java.io.IOException;
+import java.util.HashSet;
 import java.util.Optional;
 import java.util.Set;
 import picocli.CommandLine.Command;
@@ -45,6 +46,12 @@ public final class MigrateCommand extends Subcommand {
       description = "Cancel the move of this guest, and a drain that it is part of.")
   boolean cancels;
 
+  @Option(
+      names = "--accept-disks",
+      description =
+          "Confirm that you have replaced a stopped guest's images, as by compacting them.")
+  boolean acceptsDisks;
+
   @Parameters(index = "0", paramLabel = "GUEST")
   String guest = "";
 
@@ -53,9 +60,12 @@ public final class MigrateCommand extends Subcommand {
 
   @Override
   public int run(Terminal terminal) throws Failure {
+    Set<Request.Flag> flags = new HashSet<>(options.flags());
+    if (acceptsDisks) {
+      flags.add(Request.Flag.ACCEPT_DISKS);
+    }
     return Requester.run(
-        terminal,
-        host -> cancels ? cancel(host) : new Relocation(host, options.flags()).move(guest, target));
+        terminal, host -> cancels ? cancel(host) : new Relocation(host, flags).move(guest, target));
   }
 
   private int cancel(Requester host) throws IOException, Failure {

@@ -55,6 +55,11 @@ final class AutostartRules {
   private static BootDecision evaluate(
       GuestView view, GuestRecord record, MembershipView hosts, Examination found) {
     End end = record.run().end();
+    if (!record.hasRun()) {
+      boolean isFetched =
+          record.leftovers().byMachine().containsKey(view.host().settings().machine());
+      return isFetched || record.isForgotten() ? BootDecision.MOVED : BootDecision.STARTS;
+    }
     if (end == End.MIGRATED) {
       return BootDecision.MOVED;
     }

@@ -52,6 +52,7 @@ final class GuestController {
   private final GuestLedger ledger;
   private final RunRecorder runs;
   private final StopRecorder stops;
+  private final DefinitionRecorder unrun;
   private final SnapshotReturn parkedSnapshots;
   private final Examiner examiner;
   private final Starter starter;
@@ -126,6 +127,7 @@ final class GuestController {
     this.ledger = new GuestLedger(uuid, note, ports, this::markDirtyAndWake);
     this.runs = new RunRecorder(ports, ledger, cluster, shared.slots());
     this.stops = new StopRecorder(ports, ledger, cluster, runs, shared.slots());
+    this.unrun = new DefinitionRecorder(ports, ledger, cluster);
     this.parkedSnapshots = new SnapshotReturn(ports, ledger, stops);
     this.examiner = new Examiner(ports, ledger);
     this.starter = new Starter(ports, ledger, cluster);
@@ -297,6 +299,13 @@ final class GuestController {
     }
   }
 
+  /** Takes the name under which this host defines the guest; empty if it does not. */
+  void takeDefinedName(Optional<String> name) {
+    if (unrun.takeDefinedName(name)) {
+      markDirty();
+    }
+  }
+
   /** Takes the guest's process on this host, and the exclusive leases of that process. */
   void observe(Optional<GuestProcess> now, List<RecordedLease> held) {
     Observed next = new Observed(now, held);
@@ -457,6 +466,7 @@ final class GuestController {
         && inProgress == Action.NONE
         && observed.process().isEmpty()
         && record().isEmpty()
+        && !unrun.isDefined()
         && note().equals(GuestNote.NONE);
   }
 
@@ -552,7 +562,9 @@ final class GuestController {
 
   private boolean hasRecordToKeep() {
     return ports.records().isPresent()
-        && (observed.process().isPresent() || record().filter(stops::isConcernedWith).isPresent());
+        && (observed.process().isPresent()
+            || record().filter(stops::isConcernedWith).isPresent()
+            || unrun.isConcernedWith(record()));
   }
 
   /** Returns the inputs of the guest's record; empty if this host has no record to keep. */
@@ -709,7 +721,9 @@ final class GuestController {
         parkedSnapshots.runIfDue();
       }
       case RECORD_STOP -> {
-        if (stops.record()) {
+        if (record().filter(GuestRecord::hasRun).isEmpty()) {
+          unrun.record();
+        } else if (stops.record()) {
           parkedSnapshots.runIfDue();
         } else {
           comparisons.dueAt(ports.nanos() + RETRY_DELAY.toNanos());

@@ -142,6 +142,11 @@ final class GuestLedger {
     return rememberIf(ports.store().amend(read, next, archive), next);
   }
 
+  /** See {@link GuestRecords#recordDefinition}. The caller must be in {@link #exclusively}. */
+  boolean recordDefinition(GuestRecord first, GuestArchive archive) throws IOException {
+    return rememberIf(ports.store().recordDefinition(first, archive), first);
+  }
+
   private boolean rememberIf(boolean isWritten, GuestRecord next) {
     if (isWritten) {
       remember(Optional.of(next));

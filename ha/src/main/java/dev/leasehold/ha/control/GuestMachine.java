@@ -181,18 +181,16 @@ final class GuestMachine {
   }
 
   /**
-   * Whether the guest has settled on another host, so that the definition that it has left here can
-   * go.
+   * Whether the guest has settled or was deleted on another host, so that the definition that it
+   * has left here can go.
    */
   private boolean mayUndefine(Decision byRecord) {
     return view.progress().mayHaveLeftover()
         && view.host().mayStart()
         && view.hosts().isPresent()
         && byRecord.action() == Action.NONE
-        && Set.of(RUNNING, PAUSED, STOPPED).contains(byRecord.state())
-        && view.record()
-            .filter(it -> it.isDefinedElsewhere(view.host().settings().machine()))
-            .isPresent();
+        && Set.of(RUNNING, PAUSED, STOPPED, DELETED).contains(byRecord.state())
+        && view.record().filter(it -> it.hasLeft(view.host().settings().machine())).isPresent();
   }
 
   // ---- the state of the guest, by its record ----

@@ -103,6 +103,9 @@ public interface GuestMoves {
   Optional<String> obstacleToFetch(RecordWithArchive kept, boolean isItsHostAlive)
       throws IOException;
 
+  /** Returns a stopped guest's record with the files that have replaced its disks, if any have. */
+  GuestRecord acceptingReplacedDisks(GuestRecord record);
+
   /**
    * Defines a guest that has no {@link #obstacleToFetch} on this host.
    *

@@ -76,6 +76,9 @@ public final class GuestScheduler {
   private long processesChangedAt;
   private long leasesListedAt;
 
+  // Only the task that calls readCluster() uses the following field.
+  private Optional<Long> definitionsListed = Optional.empty();
+
   // Only the task that calls round() uses the following fields.
   private Optional<ClusterSnapshot> applied = Optional.empty();
   private Optional<Circumstances> circumstances = Optional.empty();
@@ -211,6 +214,7 @@ public final class GuestScheduler {
       serveRequests(hasRead);
     }
     if (hasHa && hasRead) {
+      listDefinitions();
       tidy();
     }
   }
@@ -221,6 +225,21 @@ public final class GuestScheduler {
     } catch (IOException e) {
       // Failover does not depend on this, and the command that waits says that it has no reply.
       ports.daemon().log(System.Logger.Level.DEBUG, "requests are not served: " + Reason.of(e));
+    }
+  }
+
+  /** Gives each guest that is defined on this host a controller, even if it has never run. */
+  private void listDefinitions() {
+    Optional<Long> version = Optional.of(ports.definitions().version());
+    if (!version.equals(definitionsListed)) {
+      definitionsListed = version;
+      Map<UUID, String> names = ports.definitions().names();
+      reportInNextRound(
+          () -> {
+            names.keySet().forEach(this::controllerOf);
+            controllers.forEach(
+                (guest, it) -> it.takeDefinedName(Optional.ofNullable(names.get(guest))));
+          });
     }
   }
 

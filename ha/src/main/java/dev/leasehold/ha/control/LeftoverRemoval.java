@@ -14,7 +14,8 @@ import java.util.Optional;
 /**
  * Removes the definition that this host was left with when Leasehold moved a guest away ({@link
  * Action#UNDEFINE}). Whoever deleted such a definition with its storage would destroy the disks of
- * the running guest. Thread-safe.
+ * the running guest. If the guest was deleted meanwhile, the definition would keep a new guest of
+ * that name from this host. Thread-safe.
  */
 final class LeftoverRemoval {
 
@@ -74,7 +75,7 @@ final class LeftoverRemoval {
    */
   void run() throws IOException {
     String machine = ports.settings().machine();
-    Optional<GuestRecord> record = ledger.read().filter(it -> it.isDefinedElsewhere(machine));
+    Optional<GuestRecord> record = ledger.read().filter(it -> it.hasLeft(machine));
     if (record.isEmpty()) {
       return;
     }
@@ -83,7 +84,7 @@ final class LeftoverRemoval {
             .definitions()
             .find(ledger.uuid(), record.get().guest().name())
             .filter(it -> record.get().leftovers().has(machine, it));
-    if (left.isEmpty() || (begin(left.get()) && remove(left.get(), record.get().run().host()))) {
+    if (left.isEmpty() || (begin(left.get()) && remove(left.get(), record.get()))) {
       synchronized (this) {
         handled = leftover(record);
       }
@@ -98,8 +99,13 @@ final class LeftoverRemoval {
     return isInProgress;
   }
 
-  private boolean remove(Definition.Local left, String host) {
-    String moved = "guest %s has moved to host %s".formatted(left.name(), host);
+  private boolean remove(Definition.Local left, GuestRecord record) {
+    String moved =
+        "guest %s %s host %s"
+            .formatted(
+                left.name(),
+                record.isDeleted() ? "was deleted on" : "has moved to",
+                record.run().host());
     try {
       ports.starts().undefine(ledger.uuid(), left);
       ports

@@ -28,6 +28,14 @@ public interface LocalDefinitions {
    */
   Optional<Definition.Local> find(UUID guest, String name);
 
+  /** Returns the names of all guests that have a persistent definition. */
+  Map<UUID, String> names();
+
+  /** Returns when a snapshot of the named guest was last taken, changed or removed. */
+  default Optional<Instant> snapshotsChanged(String name) {
+    return Optional.empty();
+  }
+
   /** Returns the definition that has a guest's name and another UUID, if this host has one. */
   default Optional<Namesake> namesakeOf(GuestRecord guest) {
     return Optional.empty();
@@ -40,10 +48,11 @@ public interface LocalDefinitions {
   Optional<List<String>> disksDefinedIn(GuestArchive archive) throws IOException;
 
   /**
-   * Puts the definition of a guest that is shut off into its archive, and its disks into its
-   * record. Blocks for as long as the storage of the disks does.
+   * Puts the definition and the snapshots of a guest that is shut off into its archive, and its
+   * disks into its record. Blocks for as long as the storage of the disks does.
    *
-   * @return empty if the definition names older images than the record does
+   * @return empty if the definition names older images than the record does. For a guest that has
+   *     not run, empty if it needs no lease, lacks a disk, or is held back by a recovery
    */
   Optional<RecordWithArchive> withDefinition(RecordWithArchive kept, Definition.Local edited)
       throws IOException;

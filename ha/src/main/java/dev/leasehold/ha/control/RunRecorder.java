@@ -14,6 +14,7 @@ import dev.leasehold.ha.record.GuestRecord.Traits;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.Home;
+import dev.leasehold.ha.record.Leftovers;
 import dev.leasehold.ha.record.PathLinks;
 import dev.leasehold.ha.record.UnfitReason;
 import dev.leasehold.lease.Member;
@@ -233,7 +234,9 @@ final class RunRecorder {
   boolean isCopy(Guest guest, GuestProcess process, Optional<GuestRecord> stored)
       throws IOException {
     Optional<GuestRecord> original =
-        stored.filter(it -> it.isListed() && !it.isOf(ports.settings().machine(), process.id()));
+        stored.filter(
+            it ->
+                it.isListed() && it.hasRun() && !it.isOf(ports.settings().machine(), process.id()));
     boolean wasCopy = ledger.note().isCopy(guest.pid());
     boolean isCopy =
         original.isPresent()
@@ -305,7 +308,7 @@ final class RunRecorder {
       this.stored = stored;
       this.newDisk = newDisk;
       this.departure = ledger.departure(process.id());
-      this.before = stored.or(() -> written(guest.pid()));
+      this.before = stored.filter(GuestRecord::hasRun).or(() -> written(guest.pid()));
       this.own =
           before.filter(
               it -> it.isOf(ports.settings().machine(), process.id()) && !it.run().isArrival());
@@ -417,7 +420,10 @@ final class RunRecorder {
       Definition definition =
           before
               .map(it -> it.guest().definition())
-              .orElse(Definition.UNKNOWN)
+              .orElseGet(
+                  () ->
+                      Definition.UNKNOWN.with(
+                          stored.map(GuestRecord::leftovers).orElse(Leftovers.NONE)))
               .next(
                   defined,
                   ports.settings().machine(),

@@ -108,6 +108,12 @@ final class Start extends Operation {
         && (record.guest().unfit().isPresent() || !record.isConsistent())) {
       return Optional.of(StartAdvice.afterEnd(record));
     }
+    if (!record.hasRun() && record.guest().unfit().isPresent()) {
+      return record
+          .guest()
+          .unfit()
+          .map(it -> it.message() + "; start it with virsh on the right host");
+    }
     return starts() ? obstacleOfHost(record, snapshot) : Optional.empty();
   }
 
@@ -136,9 +142,7 @@ final class Start extends Operation {
     LeaseEvidence leases = LeaseEvidence.read(record, snapshot.hosts(), ports.cluster());
     boolean failsOver = starts() && canFailOver(record, leases, snapshot);
     Optional<String> obstacle =
-        failsOver || isHere(record)
-            ? Optional.empty()
-            : moves().obstacleToFetch(kept, isItsHostAlive(record, snapshot));
+        failsOver || isHere(record) ? Optional.empty() : obstacleToFetch(kept, snapshot);
     if (obstacle.isPresent() || job.isCancelled()) {
       return refused(record, obstacle.orElse("the request was cancelled"));
     }
@@ -170,6 +174,25 @@ final class Start extends Operation {
                 "it has ended again, or its record has just changed; see \"leasehold guests\""));
   }
 
+  private Optional<String> obstacleToFetch(RecordWithArchive kept, ClusterSnapshot snapshot)
+      throws IOException {
+    boolean isAlive = isItsHostAlive(kept.record(), snapshot);
+    Optional<String> obstacle = moves().obstacleToFetch(kept, isAlive);
+    if (obstacle.isEmpty()) {
+      return obstacle;
+    }
+    GuestRecord accepted = moves().acceptingReplacedDisks(kept.record());
+    Optional<String> remaining =
+        accepted.equals(kept.record())
+            ? obstacle
+            : moves().obstacleToFetch(new RecordWithArchive(accepted, kept.archive()), isAlive);
+    return remaining.isPresent() || job.request().has(Request.Flag.ACCEPT_DISKS)
+        ? remaining
+        : Optional.of(
+            "%s. If you have compacted or restored that image, run: leasehold migrate %s %s --accept-disks"
+                .formatted(obstacle.get(), ShellWord.of(name()), ShellWord.of(here())));
+  }
+
   /** Whether the guest was lost on another host, and its record and its leases allow a failover. */
   private boolean canFailOver(GuestRecord record, LeaseEvidence leases, ClusterSnapshot snapshot) {
     return !isHere(record)
@@ -192,7 +215,11 @@ final class Start extends Operation {
         Home.next(record, host.machine(), host.name(), false, ports.store()::policiesOfMove);
     Definition.Local defined =
         moves().fetch(kept, isItsHostAlive(record, snapshot), it -> job.add(Code.NOTICE.of(it)));
-    GuestRecord fetched = record.fetchedBy(host.machine(), host.name(), defined, home);
+    GuestRecord accepted =
+        job.request().has(Request.Flag.ACCEPT_DISKS)
+            ? moves().acceptingReplacedDisks(record)
+            : record;
+    GuestRecord fetched = accepted.fetchedBy(host.machine(), host.name(), defined, home);
     if (!controller().ledger().replace(record, fetched)) {
       throw new IOException("its record has just changed; try again");
     }

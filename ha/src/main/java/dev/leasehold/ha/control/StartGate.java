@@ -243,7 +243,7 @@ public final class StartGate {
     try {
       Optional<GuestRecord> last = ledger.read();
       if (last.isPresent() || !ports.store().hasForeignKey(guest.uuid())) {
-        return last;
+        return last.filter(GuestRecord::hasRun);
       }
       cause = "the record is sealed with another cluster key; see \"leasehold key\"";
     } catch (ClusterKeyException e) {
@@ -348,9 +348,11 @@ public final class StartGate {
     long begun = ports.nanos();
     while (true) {
       // This host's own save of the state may still be under way.
-      Optional<RecordWithArchive> kept = ledger.exclusively(() -> ports.store().kept(guest.uuid()));
+      Optional<RecordWithArchive> stored =
+          ledger.exclusively(() -> ports.store().kept(guest.uuid()));
+      Examination.RecordFile file = ledger.fileOf(stored.map(RecordWithArchive::record));
+      Optional<RecordWithArchive> kept = stored.filter(it -> it.record().hasRun());
       Optional<GuestRecord> record = kept.map(RecordWithArchive::record);
-      Examination.RecordFile file = ledger.fileOf(record);
       if (file == Examination.RecordFile.LOCKED || runs.isCopy(guest, process, record)) {
         return;
       }

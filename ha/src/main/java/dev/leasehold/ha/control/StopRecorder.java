@@ -29,9 +29,9 @@ import java.util.UUID;
 /**
  * Brings the record of a guest up to date that has no process on this host ({@link
  * Action#RECORD_STOP}). If this host is the guest's last one, the record gets how the run has
- * ended, the firmware state that it has left, and each later change of its definition or firmware
- * state. The leases never wait for this. {@link #record} blocks on storage, and only one task at a
- * time may call it.
+ * ended, the firmware state that it has left, and each later change of its definition, its
+ * snapshots or its firmware state. The leases never wait for this. {@link #record} blocks on
+ * storage, and only one task at a time may call it.
  */
 final class StopRecorder {
   /** GlusterFS caches names for a second. */
@@ -58,8 +58,17 @@ final class StopRecorder {
       Optional<GuestNote.Ending> ending,
       Optional<DefinitionVersion> definition) {}
 
-  /** A value that changes with the guest's definition on this host. */
-  record DefinitionVersion(String name, Instant written, boolean hasAutostart) {}
+  /** A value that changes with the guest's definition and its snapshots on this host. */
+  record DefinitionVersion(
+      String name, Instant written, boolean hasAutostart, Optional<Instant> snapshotsChanged) {
+    static DefinitionVersion of(Definition.Local defined, Ports ports) {
+      return new DefinitionVersion(
+          defined.name(),
+          defined.written(),
+          defined.hasAutostart(),
+          ports.definitions().snapshotsChanged(defined.name()));
+    }
+  }
 
   /** What the last call has found, so that the next one need not read the storage. */
   private record Compared(
@@ -80,6 +89,9 @@ final class StopRecorder {
 
   /** Whether this host may have something to add to a record. */
   boolean isConcernedWith(GuestRecord record) {
+    if (!record.hasRun()) {
+      return false;
+    }
     return isOwnRun(record)
         || hasLeftItsDefinitionHere(record)
         || hasOwnFirmware(record)
@@ -154,22 +166,20 @@ final class StopRecorder {
     noteUnseenEnd(known.get());
     Optional<Definition.Local> defined =
         ports.definitions().find(ledger.uuid(), known.get().guest().name());
+    // This is taken before the snapshots are read, so that a later change is noticed.
+    Optional<DefinitionVersion> read = defined.map(it -> DefinitionVersion.of(it, ports));
     if (compared
-        .filter(it -> it.inputs().equals(inputs(known.get(), defined)))
+        .filter(it -> it.inputs().equals(inputs(known.get(), read)))
         .filter(
             it -> it.copies().equals(it.firmware().map(FirmwareFiles::copies).orElse(List.of())))
         .isPresent()) {
       return true;
     }
-    return ledger.exclusively(() -> slots.run(() -> update(known.get(), defined)));
+    return ledger.exclusively(() -> slots.run(() -> update(known.get(), defined, read)));
   }
 
-  private Inputs inputs(GuestRecord record, Optional<Definition.Local> defined) {
-    return new Inputs(
-        record,
-        isOver(record),
-        ledger.note().ending(),
-        defined.map(it -> new DefinitionVersion(it.name(), it.written(), it.hasAutostart())));
+  private Inputs inputs(GuestRecord record, Optional<DefinitionVersion> definition) {
+    return new Inputs(record, isOver(record), ledger.note().ending(), definition);
   }
 
   /**
@@ -208,7 +218,9 @@ final class StopRecorder {
     }
   }
 
-  private boolean update(GuestRecord known, Optional<Definition.Local> defined) throws IOException {
+  private boolean update(
+      GuestRecord known, Optional<Definition.Local> defined, Optional<DefinitionVersion> read)
+      throws IOException {
     Optional<GuestNote.Ending> ending = ledger.note().ending();
     Optional<RecordWithArchive> stored = ledger.readKept().filter(it -> it.record().equals(known));
     if (stored.isEmpty()) {
@@ -256,7 +268,7 @@ final class StopRecorder {
     boolean isEndingUnchanged = ledger.note().ending().equals(ending);
     compared =
         isEndingUnchanged
-            ? Optional.of(new Compared(inputs(next.record(), defined), files, copies))
+            ? Optional.of(new Compared(inputs(next.record(), read), files, copies))
             : Optional.empty();
     return true;
   }
@@ -474,7 +486,7 @@ final class StopRecorder {
           record.with(guest.defined(guest.name(), deleted)).ended(End.ON_PURPOSE), kept.archive());
     }
     boolean counts =
-        record.run().end() == End.ON_PURPOSE
+        (record.run().end() == End.ON_PURPOSE || record.isConsistent())
             && guest.unfit().isEmpty()
             && !guest.definition().isOlder(defined.get());
     Optional<RecordWithArchive> edited =
@@ -488,7 +500,12 @@ final class StopRecorder {
     Traits renamed =
         withDisks.defined(
             defined.get().name(), next.withUnplugged(withDisks.definition().unplugged()));
-    return new RecordWithArchive(edited.get().record().with(renamed), edited.get().archive());
+    GuestRecord followed = edited.get().record().with(renamed);
+    // A guest without HA may be down after a crash or a reboot. Whoever gives it other disks has
+    // taken note of that, and its record must not look like an unfinished change of its disks.
+    return new RecordWithArchive(
+        withDisks.disks().equals(guest.disks()) ? followed : followed.ended(End.ON_PURPOSE),
+        edited.get().archive());
   }
 
   /** Marks a definition as deleted. The time of an earlier deletion in the record is kept. */

@@ -18,15 +18,14 @@ import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.DirectoryChanges;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
+import dev.leasehold.libvirt.domain.SnapshotList;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -49,6 +48,7 @@ public final class DefinitionFiles implements LocalDefinitions {
    */
   private static final Duration POOL_START = Duration.ofSeconds(15);
 
+  private final LeaseholdConfig config;
   private final LocalDisks disks;
   private final Map<String, Long> lackedStorageAt = new ConcurrentHashMap<>();
   private final Path leases;
@@ -69,6 +69,7 @@ public final class DefinitionFiles implements LocalDefinitions {
    */
   public DefinitionFiles(LeaseholdConfig config, Path state, Clock clock, Consumer<String> log) {
     this.leases = Path.of(config.diskLeaseDir());
+    this.config = config;
     this.disks = config.localDisks();
     this.held = new HeldGuests(state);
     this.choices = new FirmwareChoices(state);
@@ -85,6 +86,18 @@ public final class DefinitionFiles implements LocalDefinitions {
   @Override
   public Optional<Definition.Local> find(UUID guest, String name) {
     return read(guest, name).or(() -> definedName(guest).flatMap(other -> read(guest, other)));
+  }
+
+  @Override
+  public Map<UUID, String> names() {
+    synchronized (inventory) {
+      return inventory.next().definedNames();
+    }
+  }
+
+  @Override
+  public Optional<Instant> snapshotsChanged(String name) {
+    return GuestFiles.changed(SnapshotList.directoryOf(name));
   }
 
   private Optional<String> definedName(UUID guest) {
@@ -160,37 +173,11 @@ public final class DefinitionFiles implements LocalDefinitions {
   @Override
   public Optional<RecordWithArchive> withDefinition(RecordWithArchive kept, Definition.Local edited)
       throws IOException {
-    return edit(kept, edited);
-  }
-
-  /** See {@link LocalDefinitions#withDefinition}. */
-  static Optional<RecordWithArchive> edit(RecordWithArchive kept, Definition.Local edited)
-      throws IOException {
     GuestRecord record = kept.record();
-    byte[] xml = edited.xml().getBytes(StandardCharsets.UTF_8);
-    Optional<byte[]> keptXml = kept.archive().xml(GuestArchive.DEFINED);
-    Optional<Domain> domain =
-        GuestFiles.parse(xml)
-            .filter(
-                it ->
-                    new DiskSuccession(record)
-                        .refusal(edited.name(), it, Optional.of(edited.written()))
-                        .isEmpty());
-    if (domain.isEmpty()) {
-      return Optional.empty();
-    }
-    if (keptXml.filter(it -> Arrays.equals(it, xml)).isPresent()) {
-      return Optional.of(kept);
-    }
-    boolean hasSameDisks =
-        keptXml
-            .flatMap(GuestFiles::parse)
-            .map(GuestDisks::exclusive)
-            .equals(domain.map(GuestDisks::exclusive));
-    return Optional.of(
-        new RecordWithArchive(
-            hasSameDisks ? record : record.withDisksOf(domain.get()),
-            kept.archive().withDefinition(xml)));
+    return !record.hasRun() && held.has(record.uuid())
+        ? Optional.empty()
+        : new StoppedDefinition(config, SnapshotList.directoryOf(edited.name()))
+            .putInto(kept, edited);
   }
 
   @Override

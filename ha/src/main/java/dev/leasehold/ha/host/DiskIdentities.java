@@ -101,6 +101,37 @@ public final class DiskIdentities {
   }
 
   /**
+   * The identities for the record of a guest that is shut off. No CD is read.
+   *
+   * @param known identities that are kept, because only a start or a person accepts another file
+   */
+  List<DiskIdentity> ofStopped(Domain domain, List<DiskIdentity> known) {
+    Stream<DiskIdentity> added =
+        dataOf(domain).stream()
+            .filter(it -> among(known, it).isEmpty())
+            .flatMap(it -> find(it).stream());
+    return Stream.concat(known.stream(), added).toList();
+  }
+
+  /**
+   * Returns a stopped guest's record after a person has confirmed that its disks were replaced on
+   * purpose, as by a compaction. That covers other files on the same file system. It covers no
+   * other mount, no device and no backing file.
+   */
+  GuestRecord acceptingReplacedDisks(GuestRecord record) {
+    GuestRecord.Traits guest = record.guest();
+    List<DiskIdentity> accepted =
+        guest.identities().stream()
+            .map(
+                had ->
+                    guest.disks().contains(had.path())
+                        ? find(had.path()).filter(had::isOnSameStorage).orElse(had)
+                        : had)
+            .toList();
+    return record.with(guest.examined(guest.memory(), accepted, guest.bound()));
+  }
+
+  /**
    * Says why a guest must not start on the disks and directories that its paths lead to here; empty
    * if they are the ones that it had. A logical volume that is inactive here is left to {@link
    * LogicalVolumes}.

@@ -35,10 +35,7 @@ record GuestFetcher(LeaseholdConfig config, Libvirt libvirt, Path state, GuestRe
     GuestRecord record = kept.record();
     Optional<String> xml = StartPlan.persistentIn(kept.archive());
     Optional<String> behind = isItsHostAlive ? leftBehind(kept) : Optional.empty();
-    Optional<String> obstacle =
-        behind
-            .map(it -> "it has " + it + "; start it there, and then migrate it")
-            .or(() -> obstacleHere(record, xml));
+    Optional<String> obstacle = behind.or(() -> obstacleHere(record, xml));
     Optional<Namesake> namesake = new HostInventory().namesakeOf(record);
     return obstacle.isPresent() || namesake.isEmpty()
         ? obstacle
@@ -47,7 +44,7 @@ record GuestFetcher(LeaseholdConfig config, Libvirt libvirt, Path state, GuestRe
 
   /**
    * Asks the guest's host for what a move would leave there. That is saved memory, or snapshots
-   * that the record lacks because they were taken after the guest's last run.
+   * that the record lacks.
    */
   private Optional<String> leftBehind(RecordWithArchive kept) throws IOException {
     GuestRecord record = kept.record();
@@ -55,11 +52,11 @@ record GuestFetcher(LeaseholdConfig config, Libvirt libvirt, Path state, GuestRe
     Virsh there = Virsh.at(config.maintenance().uriOf(record.run().host()));
     try {
       if (there.hasSavedMemory(record.uuid())) {
-        return Optional.of("saved memory there");
+        return Optional.of("it has saved memory there; start it there, and then migrate it");
       }
       return recorded.containsAll(there.snapshotNames(record.uuid()))
           ? Optional.empty()
-          : Optional.of("snapshots there that its record lacks");
+          : Optional.of("it has snapshots there that its record lacks; try again in a minute");
     } catch (LibvirtException e) {
       return Optional.empty(); // That host keeps a copy of the list, and saved memory for 30 days.
     }

@@ -177,7 +177,11 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
    * and libvirt refuses a guest for which there are too few.
    */
   public long memory() {
-    return domain().has(Feature.HUGE_PAGES) ? 0 : domain().memoryKiB() / 1024;
+    return memoryOf(domain());
+  }
+
+  static long memoryOf(Domain domain) {
+    return domain.has(Feature.HUGE_PAGES) ? 0 : domain.memoryKiB() / 1024;
   }
 
   /**
@@ -186,27 +190,32 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
    * else. Blocks for as long as the disks' storage does.
    */
   public String bound(LeaseholdConfig config) {
-    if (domain().has(Feature.HOST_DEVICE)) {
+    return bound(domain(), config);
+  }
+
+  /** Like {@link #bound(LeaseholdConfig)}, for any definition. */
+  static String bound(Domain domain, LeaseholdConfig config) {
+    if (domain.has(Feature.HOST_DEVICE)) {
       return "a device of the host";
     }
-    if (domain().has(Feature.HOST_TPM)) {
+    if (domain.has(Feature.HOST_TPM)) {
       return "a TPM of the host";
     }
-    if (domain().has(Feature.EXTERNAL_VIRTIOFS)) {
+    if (domain.has(Feature.EXTERNAL_VIRTIOFS)) {
       return "a directory from a virtiofsd that libvirt does not run";
     }
     Optional<String> servedHere =
         Stream.concat(
-                disks().stream().filter(NetworkDisks::isLocalExport),
-                domain().unidentifiedDisks().stream().filter(config.localDisks()::declares))
+                GuestDisks.exclusive(domain).stream().filter(NetworkDisks::isLocalExport),
+                domain.unidentifiedDisks().stream().filter(config.localDisks()::declares))
             .findFirst();
     if (servedHere.isPresent()) {
       return "the local disk " + servedHere.get();
     }
     boolean isCluster =
         isDevice(config.diskLeaseDir()) || Sharing.ofFile(config.diskLeaseDir()) != Sharing.LOCAL;
-    Optional<String> variables = domain().nvram().map(Path::toString);
-    for (String disk : DiskIdentities.dataOf(domain())) {
+    Optional<String> variables = domain.nvram().map(Path::toString);
+    for (String disk : DiskIdentities.dataOf(domain)) {
       if (variables.equals(Optional.of(disk))) {
         continue;
       }
@@ -214,13 +223,13 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
           || (isDevice(disk)
               ? FACTS.key(disk).isEmpty()
               : isCluster && Sharing.ofFile(disk) == Sharing.LOCAL)) {
-        return (domain().directories().contains(disk) ? "the local directory " : "the local disk ")
+        return (domain.directories().contains(disk) ? "the local directory " : "the local disk ")
             + disk;
       }
     }
-    return domain()
+    return domain
         .nvram()
-        .filter(file -> variables(domain()).isEmpty() && Sharing.ofFile(file + "") == Sharing.LOCAL)
+        .filter(file -> variables(domain).isEmpty() && Sharing.ofFile(file + "") == Sharing.LOCAL)
         .map(file -> "UEFI variables in the local file " + file)
         .orElse("");
   }
@@ -375,7 +384,7 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
    * Shortens a message and replaces its control characters, because it may quote a forged status
    * file.
    */
-  private static String oneLine(String clause) {
+  static String oneLine(String clause) {
     return clause.substring(0, Math.min(clause.length(), 500)).replaceAll("\\p{Cc}", "?");
   }
 

@@ -69,6 +69,9 @@ public record GuestRecovery(
     Map<UUID, String> names = new HashMap<>();
     for (GuestRecord record :
         unchecked.isEmpty() ? List.<GuestRecord>of() : unchecked.get().records()) {
+      if (!record.hasRun()) {
+        continue; // Such a record does not say which definition matches the guest's disks.
+      }
       if (unchecked.orElseThrow().kept(record.uuid()).isEmpty()) {
         continue; // Its archive is damaged, so no host starts the guest by it.
       }

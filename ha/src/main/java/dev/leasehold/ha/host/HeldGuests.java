@@ -38,6 +38,10 @@ final class HeldGuests {
     }
   }
 
+  boolean has(UUID guest) throws IOException {
+    return records.read(guest.toString()).isPresent();
+  }
+
   void release(UUID guest) throws IOException {
     records.remove(guest.toString());
   }

@@ -361,6 +361,22 @@ public final class HostInventory {
     return defined().has(name);
   }
 
+  /** Returns the names of the guests that are defined here. */
+  Map<UUID, String> definedNames() {
+    Map<UUID, String> names = new HashMap<>();
+    defined()
+        .namesByUuid()
+        .forEach(
+            (uuid, name) -> {
+              try {
+                names.put(UUID.fromString(uuid), name);
+              } catch (IllegalArgumentException e) {
+                // libvirt has not written this file, so it defines no guest.
+              }
+            });
+    return names;
+  }
+
   /** Returns the name under which a UUID is defined here. */
   Optional<String> definedName(UUID uuid) {
     return Optional.ofNullable(defined().namesByUuid().get(uuid.toString()));

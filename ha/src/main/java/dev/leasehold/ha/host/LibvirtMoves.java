@@ -409,6 +409,11 @@ public final class LibvirtMoves implements GuestMoves {
   }
 
   @Override
+  public GuestRecord acceptingReplacedDisks(GuestRecord record) {
+    return new DiskIdentities(Path.of(config.diskLeaseDir())).acceptingReplacedDisks(record);
+  }
+
+  @Override
   public Definition.Local fetch(
       RecordWithArchive kept, boolean isItsHostAlive, Consumer<String> notice) throws IOException {
     return fetcher().define(kept, isItsHostAlive, clock.wallTime(), notice);

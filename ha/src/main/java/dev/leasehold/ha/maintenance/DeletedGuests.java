@@ -4,6 +4,7 @@ package dev.leasehold.ha.maintenance;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecords;
+import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import java.io.IOException;
 import java.time.Duration;
@@ -67,6 +68,14 @@ public record DeletedGuests(
     }
     if (isDefinedHere.test(record)) {
       return Optional.of("this host has a definition of it");
+    }
+    // A host that has published no offer since then has had no chance to remove its leftover.
+    for (GuestStore.Offer offer : store.offers()) {
+      if (record.leftovers().byMachine().containsKey(offer.machine())
+          && offer.at().isBefore(deleted)) {
+        return Optional.of(
+            "host %s is away, and may still have its definition".formatted(offer.host()));
+      }
     }
     Optional<String> disk = remainingDisk(record.guest());
     // The record is read again last, because the guest may have been defined or started meanwhile.

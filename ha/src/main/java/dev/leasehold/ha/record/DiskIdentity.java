@@ -67,6 +67,11 @@ public record DiskIdentity(String path, String type, String id, long inode, bool
     return isSameInode && !hasOtherId(here);
   }
 
+  /** Whether the path leads to any file on the same storage here, as seen from another host. */
+  public boolean isOnSameStorage(DiskIdentity here) {
+    return isFile() && new DiskIdentity(path, type, id, here.inode, withLeases).isSame(here, false);
+  }
+
   /**
    * Whether the two file systems are known to have different ids. Ids are comparable only within a
    * type, because a server may have different ids for NFS 3 and NFS 4.

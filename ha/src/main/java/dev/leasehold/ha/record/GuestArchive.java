@@ -9,6 +9,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.LocalDateTime;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -32,7 +33,10 @@ public final class GuestArchive {
   public static final String DAMAGED =
       "its saved definition is damaged; start it with virsh on the host where it ran last";
 
-  /** The name of the zip entry with the domain XML that the guest ran with, as it was vetted. */
+  /**
+   * The name of the zip entry with the domain XML that the guest ran with, as it was vetted. A
+   * guest that has not run has none.
+   */
   public static final String RUNNING = "running.xml";
 
   /** The name of the zip entry with the persistent domain XML; a transient guest has none. */
@@ -184,6 +188,26 @@ public final class GuestArchive {
   /** Returns this archive with another persistent definition. */
   public GuestArchive withDefinition(byte[] xml) throws IOException {
     return with(Map.of(DEFINED, new ByteArrayInputStream(xml)));
+  }
+
+  /**
+   * Returns this archive with another list of snapshots.
+   *
+   * @param leftOut the lines of {@link #LEFT_OUT}
+   */
+  public GuestArchive withSnapshots(SnapshotList list, List<String> leftOut) throws IOException {
+    Map<String, InputStream> parts = new TreeMap<>();
+    if (!list.snapshots().isEmpty()) {
+      parts.put(SNAPSHOTS, new ByteArrayInputStream(list.toBytes()));
+    }
+    byte[] lines = String.join("\n", leftOut).getBytes(StandardCharsets.UTF_8);
+    if (lines.length > 0) {
+      parts.put(LEFT_OUT, new ByteArrayInputStream(lines));
+    }
+    boolean isSame =
+        Arrays.equals(snapshots().toBytes(), list.toBytes())
+            && Arrays.equals(xml(LEFT_OUT).orElse(new byte[0]), lines);
+    return isSame ? this : with(parts, name -> !name.equals(SNAPSHOTS) && !name.equals(LEFT_OUT));
   }
 
   /** Writes a part of at most {@code max} bytes to a stream; false if the archive lacks it. */

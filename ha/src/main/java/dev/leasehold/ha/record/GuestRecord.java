@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -140,6 +141,25 @@ public record GuestRecord(
           identities.stream().filter(it -> !it.withLeases()).toList(),
           paths,
           bound,
+          unfit,
+          digest);
+    }
+
+    /** Returns these traits with what a host has found out about a guest that is shut off. */
+    public Traits examined(long newMemory, List<DiskIdentity> found, String boundBy) {
+      return new Traits(
+          uuid,
+          name,
+          wanted,
+          definition,
+          newMemory,
+          disks,
+          unleased,
+          below,
+          former,
+          found,
+          paths,
+          boundBy,
           unfit,
           digest);
     }
@@ -344,6 +364,25 @@ public record GuestRecord(
         Home.PRESENT_HOST);
   }
 
+  /**
+   * Returns the record of a guest that is defined on a host and {@linkplain #hasRun has not run},
+   * still without its definition.
+   */
+  public static GuestRecord unrun(UUID guest, String machine, String host, Member member) {
+    Instant never = Instant.EPOCH;
+    Run none = new Run(machine, host, member, false, 0, 0, never, never, false, End.ON_PURPOSE);
+    return of(Traits.of(guest, "", 0, List.of()), none, List.of()).withoutHa();
+  }
+
+  /**
+   * Whether any run of the guest was ever recorded. If not, the record only offers the definition
+   * of one host to the others. The guest may have run before HA was set up, and another host may
+   * have a newer definition, so a start must treat such a record as if there were none.
+   */
+  public boolean hasRun() {
+    return run.pid() != 0 || !run.noted().equals(Instant.EPOCH);
+  }
+
   /** The UUID of the guest. */
   public UUID uuid() {
     return guest.uuid();
@@ -464,13 +503,20 @@ public record GuestRecord(
 
   /**
    * Whether the guest has its persistent definition on another host than this one, and no failover
-   * is taking it from there. Only then may a host remove its own definition.
+   * is taking it from there.
    */
   public boolean isDefinedElsewhere(String machine) {
     return isListed()
         && !tried
         && !run.machine().equals(machine)
         && guest.definition().presence() == Definition.Presence.DEFINED;
+  }
+
+  /**
+   * Whether a host may remove its leftover, because the guest has settled or was deleted elsewhere.
+   */
+  public boolean hasLeft(String machine) {
+    return isDefinedElsewhere(machine) || (isDeleted() && !tried && !run.machine().equals(machine));
   }
 
   /**
@@ -546,6 +592,11 @@ public record GuestRecord(
    * keeps the leases of the disks that the guest still has.
    */
   public GuestRecord withDisksOf(Domain defined) {
+    return withDisksOf(defined, disk -> !guest.unleased().contains(disk));
+  }
+
+  /** Like {@link #withDisksOf(Domain)}, on a host that knows which disks are declared local. */
+  public GuestRecord withDisksOf(Domain defined, Predicate<String> isDeclaredLocal) {
     List<String> disks = GuestDisks.exclusive(defined);
     Traits edited =
         new Traits(
@@ -555,9 +606,9 @@ public record GuestRecord(
             guest.definition().withUnplugged(List.of()),
             guest.memory(),
             disks,
-            GuestDisks.unprotected(defined, disk -> !guest.unleased().contains(disk)),
+            GuestDisks.unprotected(defined, isDeclaredLocal),
             GuestDisks.belowExclusive(defined),
-            leftFor(disks),
+            hasRun() ? leftFor(disks) : List.of(),
             guest.identities(),
             guest.paths(),
             guest.bound(),

@@ -85,6 +85,15 @@ public interface GuestRecords {
    */
   boolean amend(GuestRecord read, GuestRecord next, GuestArchive archive) throws IOException;
 
+  /**
+   * Writes the first record of a guest that {@linkplain GuestRecord#hasRun has not run}. However
+   * late that lands, it never hides a run.
+   *
+   * @return false if nothing was written, because the guest has or had a record, or because the
+   *     hosts disagree about the cluster key
+   */
+  boolean recordDefinition(GuestRecord first, GuestArchive archive) throws IOException;
+
   /** Records that a guest is migrating to a process, before that process can get its leases. */
   void announceArrival(UUID guest, GuestRecord.Run arrival) throws IOException;
 

@@ -546,6 +546,23 @@ public final class GuestStore implements GuestRecords {
   }
 
   @Override
+  public boolean recordDefinition(GuestRecord first, GuestArchive archive) throws IOException {
+    SealedFiles files = files();
+    // A record under the wrong key would keep the other hosts from recording the guest's runs.
+    if (!foreignKeysOf(directory.names(HOST), files.key().ids()).isEmpty()) {
+      return false;
+    }
+    Reading now = reader.read(files, first.uuid(), false);
+    boolean isFirst =
+        now.names().equals(Names.NONE) && now.seen().epoch() == 0 && now.seen().formerSerial() == 0;
+    if (isFirst) {
+      writer.writeDefinition(files, now, first, archive);
+      listing.announceChange();
+    }
+    return isFirst;
+  }
+
+  @Override
   public void announceArrival(UUID guest, Run arrival) throws IOException {
     SealedFiles files = files();
     writer.announce(files, guest, reader.read(files, guest, false), arrival);

@@ -50,12 +50,13 @@ public record Namesake(
 
   /**
    * Classifies this namesake. A guest is recorded before its CPUs run, so a namesake without a
-   * record has never run. Does no I/O.
+   * recorded run has never run. Does no I/O.
    *
    * @param records any records, among which is that of the namesake if it has one
    */
   public Kind kind(List<GuestRecord> records) {
-    Optional<GuestRecord> own = records.stream().filter(it -> it.uuid().equals(uuid)).findAny();
+    Optional<GuestRecord> own =
+        records.stream().filter(it -> it.uuid().equals(uuid) && it.hasRun()).findAny();
     // The paths of a guest that is bound to its host may lead to other disks on this host.
     if (!guest.isListed() || !guest.guest().bound().isEmpty()) {
       return Kind.OTHER_GUEST;
@@ -149,7 +150,7 @@ public record Namesake(
    * it, even if its record does not say yet that it was deleted.
    */
   public static boolean livesElsewhere(GuestRecord record, String machine) {
-    return record.isListed() && !record.run().machine().equals(machine);
+    return record.isListed() && record.hasRun() && !record.run().machine().equals(machine);
   }
 
   private Optional<Problem> problem(List<GuestRecord> records) {

@@ -176,6 +176,15 @@ final class RecordWriter {
     }
   }
 
+  /**
+   * Writes the record of a guest that has not run. It gets the epoch 0, which is below each run.
+   */
+  void writeDefinition(SealedFiles files, Reading read, GuestRecord first, GuestArchive archive)
+      throws IOException {
+    RecordVersion version = read.seen().version().next(first, newId());
+    ownFiles.put(first.uuid(), write(files, read, version, first, archive));
+  }
+
   /** Writes a record that was derived from the newest one, in the same epoch. */
   void amend(SealedFiles files, Reading read, GuestRecord next, GuestArchive archive)
       throws IOException {

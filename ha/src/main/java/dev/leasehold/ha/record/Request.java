@@ -65,7 +65,9 @@ public record Request(
     /** Each guest is shut down and started on another host, which needs no connection. */
     RESTART,
     /** A stop destroys the guest. */
-    FORCE
+    FORCE,
+    /** A fetch accepts that the guest's images were replaced by other files. */
+    ACCEPT_DISKS
   }
 
   /**

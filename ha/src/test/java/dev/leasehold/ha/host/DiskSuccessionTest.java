@@ -5,7 +5,11 @@ import static dev.leasehold.ha.record.SampleRecords.THEN;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.config.ConfFile;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
@@ -22,6 +26,7 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -37,11 +42,14 @@ class DiskSuccessionTest {
   private static final Instant LATER = THEN.plusSeconds(60);
 
   @TempDir Path images;
+  private LeaseholdConfig config;
   private String original;
   private RecordWithArchive kept;
 
   @BeforeEach
-  void shutTheGuestDown() throws IOException {
+  void shutTheGuestDown() throws Exception {
+    byte[] conf = "disk_lease_dir = '%s'".formatted(images).getBytes(UTF_8);
+    config = ConfigFiles.of(ConfFile.parse("ours", conf), ConfFile.empty("theirs")).config();
     for (String image : List.of("system", "data", "overlay", "new")) {
       Files.createFile(images.resolve(image));
     }
@@ -86,7 +94,75 @@ class DiskSuccessionTest {
     assertThat(after.archive().xml(GuestArchive.RUNNING).orElseThrow())
         .asString(UTF_8)
         .isEqualTo(original);
-    assertThat(DefinitionFiles.edit(after, local(snapshot, LATER))).contains(after);
+    assertThat(onThisHost().putInto(after, local(snapshot, LATER))).contains(after);
+  }
+
+  @Test
+  void anEditRecordsTheMemoryAndTheNewDisk() throws IOException {
+    GuestRecord.Traits guest = edit(xml(2048, "overlay", "data")).record().guest();
+    assertThat(guest.memory()).isEqualTo(2048);
+    assertThat(guest.identities()).anyMatch(it -> it.path().equals("" + images.resolve("overlay")));
+    assertThat(guest.bound()).isEmpty();
+    assertThat(
+            edit(original.replace("</devices>", "<hostdev/></devices>")).record().guest().bound())
+        .isNotEmpty();
+  }
+
+  @Test
+  void theRecordFollowsTheSnapshotsOfAStoppedGuestUnlessTheyAreParked() throws IOException {
+    Path snapshot = Files.createDirectory(images.resolve("snapshots")).resolve("first.xml");
+    Files.writeString(
+        snapshot,
+        "<domainsnapshot><name>first</name><state>shutoff</state><creationTime>1</creationTime>%s</domainsnapshot>"
+            .formatted(original));
+    RecordWithArchive taken = edit(original);
+    assertThat(taken.archive().snapshots().names()).containsExactly("first");
+
+    Files.delete(snapshot);
+    kept = taken;
+    assertThat(edit(original).archive().snapshots().names()).isEmpty();
+    GuestArchive parked =
+        taken.archive().with(Map.of(GuestArchive.PARKED, new ByteArrayInputStream(new byte[1])));
+    kept = new RecordWithArchive(taken.record(), parked);
+    assertThat(edit(original).archive().snapshots().names()).containsExactly("first");
+  }
+
+  @Test
+  void aGuestThatHasNotRunIsRecordedOnceItsDisksExist() throws IOException {
+    GuestRecord unrun =
+        GuestRecord.unrun(SampleRecords.uuid("web"), "m1", "kvm1", SampleRecords.KVM1);
+    kept = new RecordWithArchive(unrun, GuestArchive.EMPTY);
+    assertThat(onThisHost().putInto(kept, local(xml(1024, "system", "missing"), LATER))).isEmpty();
+    assertThat(onThisHost().putInto(kept, local(xml(1024), LATER))).isEmpty();
+
+    kept = edit(original);
+    assertThat(kept.record().guest().identities()).hasSize(2);
+
+    // No earlier disk counts as newer data, because no run is known to have written to it.
+    assertThat(edit(xml(1024, "new")).record().guest().former()).isEmpty();
+  }
+
+  @Test
+  void aCompactedImageNeedsAConfirmationWhichCoversNoMissingDisk() throws IOException {
+    String xml = xml(2048, "system", "data");
+    GuestRecord record = edit(xml).record();
+    DiskIdentities here = new DiskIdentities(images);
+    Files.move(
+        images.resolve("new"), images.resolve("system"), StandardCopyOption.REPLACE_EXISTING);
+
+    assertThat(here.refusal(record, domain(xml), false)).isPresent();
+
+    assertThat(here.refusal(here.acceptingReplacedDisks(record), domain(xml), false)).isEmpty();
+    Files.delete(images.resolve("data"));
+    assertThat(here.refusal(here.acceptingReplacedDisks(record), domain(xml), false)).isPresent();
+  }
+
+  @Test
+  void aConfirmationCoversNoOtherStorage() {
+    DiskIdentity had = new DiskIdentity("/a", "nfs4", "nfs:1", 5, true);
+    assertThat(had.isOnSameStorage(new DiskIdentity("/a", "nfs4", "nfs:1", 6, true))).isTrue();
+    assertThat(had.isOnSameStorage(new DiskIdentity("/a", "nfs4", "nfs:2", 6, true))).isFalse();
+    assertThat(had.isOnSameStorage(new DiskIdentity("/a", "ext4", "", 6, false))).isFalse();
   }
 
   @Test
@@ -99,7 +175,7 @@ class DiskSuccessionTest {
   void anOlderDefinitionDoesNotBecomeTheNewestByAnEdit() throws IOException {
     RecordWithArchive after = edit(xml(1024, "overlay", "data"));
     assertThat(
-            DefinitionFiles.edit(after, local(xml(2048, "system", "data"), LATER.plusSeconds(1))))
+            onThisHost().putInto(after, local(xml(2048, "system", "data"), LATER.plusSeconds(1))))
         .isEmpty();
   }
 
@@ -333,11 +409,15 @@ class DiskSuccessionTest {
   }
 
   private static Definition.Local local(String xml, Instant written) {
-    return new Definition.Local("web", xml, List.of(), written, false);
+    return new Definition.Local("web", xml, GuestDisks.exclusive(domain(xml)), written, false);
+  }
+
+  private StoppedDefinition onThisHost() {
+    return new StoppedDefinition(config, images.resolve("snapshots"));
   }
 
   private RecordWithArchive edit(String xml) throws IOException {
-    return DefinitionFiles.edit(kept, local(xml, LATER)).orElseThrow();
+    return onThisHost().putInto(kept, local(xml, LATER)).orElseThrow();
   }
 
   private static Optional<String> refusal(RecordWithArchive last, String xml, Instant written) {

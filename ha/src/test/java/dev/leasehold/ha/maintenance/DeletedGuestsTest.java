@@ -83,6 +83,16 @@ class DeletedGuestsTest {
   }
 
   @Test
+  void aRecordStaysUntilTheHostWithALeftoverIsBack() throws IOException {
+    store.keep(WEB.with(WEB.leftovers().with("m2", THEN)), GuestArchive.EMPTY);
+    store.offer(SampleOffers.of("m2", SampleRecords.KVM1, THEN.minusSeconds(1), List.of()));
+    assertThat(clean(DUE, _ -> true)).hasSize(1);
+
+    store.offer(SampleOffers.of("m2", SampleRecords.KVM1, DUE, List.of()));
+    assertThat(clean(DUE, _ -> true)).isEmpty();
+  }
+
+  @Test
   void aDryRunRemovesNothing() throws IOException {
     store.keep(WEB, GuestArchive.EMPTY);
 

@@ -92,6 +92,34 @@ class GuestStoreTest {
   }
 
   @Test
+  void aDefinitionNeverReplacesTheRecordOfARun() throws IOException {
+    GuestRecord unrun = GuestRecord.unrun(WEB.uuid(), "m2", "kvm2", SampleRecords.KVM1);
+    GuestStore other = host("kvm2", key, CLUSTER);
+    assertThat(other.recordDefinition(unrun, archive)).isTrue();
+    assertThat(store.record(WEB.uuid())).contains(unrun);
+    assertThat(store.recordDefinition(unrun, archive)).isFalse();
+
+    // The run has not seen that file, which lands late.
+    Path file = fileOf(WEB);
+    Path late = Files.move(file, hosts.resolve("late"));
+    host("kvm3", key, CLUSTER).keep(WEB, archive);
+    Files.move(late, file);
+    assertThat(other.record(WEB.uuid())).contains(WEB);
+
+    store.remove(WEB.uuid());
+    assertThat(other.recordDefinition(unrun, archive)).isFalse();
+  }
+
+  @Test
+  void aHostWithAnotherKeyRecordsNoDefinition() throws IOException {
+    store.offer(SampleOffers.of(1, 9000, List.of(), Map.of()));
+    GuestRecord unrun = GuestRecord.unrun(WEB.uuid(), "m2", "kvm2", SampleRecords.KVM1);
+    assertThat(host("kvm2", ClusterKey.generate(), CLUSTER).recordDefinition(unrun, archive))
+        .isFalse();
+    assertThat(store.recordDefinition(unrun, archive)).isTrue();
+  }
+
+  @Test
   void anOfferKeepsItsTotalMemoryAndItsAgents() throws IOException {
     GuestStore.Offer offer =
         new GuestStore.Offer(

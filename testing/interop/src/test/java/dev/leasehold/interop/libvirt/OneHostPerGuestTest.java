@@ -25,6 +25,7 @@ class OneHostPerGuestTest {
   private static final String CONF =
       "restart_guests = 'all'\nrestart_reserve = 0\nio_timeout = 5\n";
   private static final String IMAGE = LibvirtLab.IMAGES + "/web.qcow2";
+  private static final String SPARE = LibvirtLab.IMAGES + "/spare.qcow2";
   private static final String CLONE = LibvirtLab.IMAGES + "/clone.qcow2";
   private static final String VOLUME =
       "<disk type='volume'><driver type='qcow2' cache='none'/><source pool='default'"
@@ -58,8 +59,10 @@ class OneHostPerGuestTest {
             libvirtJudgesHardwareAndDefinesNothing();
             thePlaybookCreatesNothingWithoutAnAnswer();
             startTheGuestOnANewVolume();
+            defineAGuestThatNeverRuns();
             itsLeaseFileIsRemoved();
             itsImageIsRenamed();
+            theGuestThatNeverRanIsFetched();
             itMigratesWithItsDefinition();
             itIsStoppedAndFetched();
             thePlaybookCreatesAGuestOnlyOnce();
@@ -112,6 +115,28 @@ class OneHostPerGuestTest {
     assertThat(lab.start("b", "rival").failed().output()).contains("is in use by", "laba");
     assertThat(lab.state("a", "web")).isEqualTo("running");
     lab.sh("b", "virsh undefine rival");
+  }
+
+  /** The following scenes pass the time that the guest's first record takes. */
+  private void defineAGuestThatNeverRuns() {
+    String disk =
+        VOLUME
+            .replace("type='volume'", "type='file'")
+            .replaceAll("pool=.*qcow2'", "file='" + SPARE + "'");
+    lab.sh("a", "qemu-img create -f qcow2 %s 8M; chmod 666 %1$s".formatted(SPARE));
+    lab.define(Map.of("LEASE_XML", disk), "a", "spare");
+    lab.sh("a", "virsh snapshot-create-as spare installed");
+  }
+
+  private void theGuestThatNeverRanIsFetched() {
+    cluster.awaitState("spare", "stopped");
+    lab.sh("a", "cp -p %s %1$s.new; mv %1$s.new %1$s".formatted(SPARE));
+    assertThat(lab.leasehold("b", "migrate", "spare").failed().output()).contains("--accept-disks");
+    lab.leasehold("b", "migrate", "spare", "--accept-disks").succeeded();
+    assertThat(lab.sh("b", "virsh snapshot-list spare --name")).isEqualTo("installed");
+    lab.sh("b", "virsh undefine spare --snapshots-metadata");
+    lab.awaitLog("a", "so its definition here was put aside");
+    assertThat(definedOn("a")).isEqualTo("web");
   }
 
   private void itMigratesWithItsDefinition() {

@@ -125,6 +125,13 @@ final class HostFiles implements LocalDefinitions {
   }
 
   @Override
+  public Map<UUID, String> names() {
+    Map<UUID, String> names = new TreeMap<>();
+    definitions.forEach((guest, it) -> names.put(guest, it.definition().name()));
+    return names;
+  }
+
+  @Override
   public Optional<Namesake> namesakeOf(GuestRecord guest) {
     String name = guest.guest().name();
     return otherCalled(name, guest.uuid())
@@ -166,10 +173,19 @@ final class HostFiles implements LocalDefinitions {
         .map(
             it ->
                 new RecordWithArchive(
-                    kept.record(),
+                    kept.record().hasRun()
+                        ? kept.record()
+                        : described(kept.record(), it.definition()),
                     new SimArchive(
                             archive.running(), Optional.of(it.definition()), archive.firmware())
                         .packed()));
+  }
+
+  private static GuestRecord described(GuestRecord unrun, SimDefinition defined) {
+    GuestRecord.Traits guest =
+        GuestRecord.Traits.of(
+            unrun.uuid(), defined.name(), defined.memory(), defined.guest().diskNames());
+    return unrun.with(guest.defined(defined.name(), unrun.guest().definition())).withoutHa();
   }
 
   @Override

@@ -219,6 +219,14 @@ final class SharedRecords implements GuestRecords {
   }
 
   @Override
+  public boolean recordDefinition(GuestRecord first, GuestArchive archive) throws IOException {
+    beforeWrite(Optional.empty(), first);
+    boolean isWritten = store.recordDefinition(first, archive);
+    world.count("definition: " + (isWritten ? "recorded" : "declined"));
+    return isWritten;
+  }
+
+  @Override
   public void remove(UUID guest) throws IOException {
     world.guest(guest).losesRecord();
     store.remove(guest);

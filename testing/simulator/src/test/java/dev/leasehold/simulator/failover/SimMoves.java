@@ -313,6 +313,11 @@ final class SimMoves implements GuestMoves {
   }
 
   @Override
+  public GuestRecord acceptingReplacedDisks(GuestRecord record) {
+    return record; // Simulated disks are never replaced.
+  }
+
+  @Override
   public Optional<String> obstacleToFetch(RecordWithArchive kept, boolean isItsHostAlive) {
     String bound = kept.record().guest().bound();
     return SimArchive.of(kept.archive(), world).defined().isEmpty()

@@ -357,7 +357,9 @@ final class Vm {
   void checkHome(Optional<GuestRecord> read, GuestRecord next) {
     Optional<Start> how =
         unrecorded.keySet().stream().filter(it -> it.isOf(next)).findAny().map(unrecorded::remove);
-    if (read.filter(it -> !it.isForgotten() && (how.isPresent() || it.isSameRun(next))).isEmpty()
+    if (read.filter(
+                it -> it.hasRun() && !it.isForgotten() && (how.isPresent() || it.isSameRun(next)))
+            .isEmpty()
         || next.isForgotten()) {
       return;
     }
@@ -547,13 +549,14 @@ final class Vm {
 
   /**
    * Returns a live host that still has its leftover, although the guest runs with a definition
-   * elsewhere.
+   * elsewhere, or was deleted.
    */
   Optional<FailoverHost> hostWithLeftover() {
     boolean hasSettled =
-        isRecordedAsRunning()
-            && !hasLostRecord
-            && running().flatMap(it -> it.host().files().defined(uuid)).isPresent();
+        !hasLostRecord
+            && (isRecordedAsRunning()
+                ? running().flatMap(it -> it.host().files().defined(uuid)).isPresent()
+                : isAtRest() && stored().filter(GuestRecord::isDeleted).isPresent());
     return world.hosts().stream()
         .filter(host -> hasSettled && !host.isPermanentlyDead())
         .filter(

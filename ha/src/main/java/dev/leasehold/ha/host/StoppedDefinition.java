@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.Traits;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.DomainXml;
+import dev.leasehold.libvirt.domain.TrustedDefinitions;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Optional;
+
+/**
+ * Makes the record of a guest that is shut off follow its definition and its snapshots on this
+ * host. The guest's disks are touched only after an edit, so a disk that hangs does not delay the
+ * record of a stop.
+ *
+ * @param snapshots libvirt's directory with the snapshots of the guest
+ */
+record StoppedDefinition(LeaseholdConfig config, Path snapshots) {
+  private static final String UNRECORDED_FIRMWARE =
+      "UEFI variables or a TPM state that are recorded only when it runs";
+
+  /** See {@link dev.leasehold.ha.control.LocalDefinitions#withDefinition}. */
+  Optional<RecordWithArchive> putInto(RecordWithArchive kept, Definition.Local local)
+      throws IOException {
+    GuestRecord record = kept.record();
+    byte[] xml = local.xml().getBytes(StandardCharsets.UTF_8);
+    Optional<Domain> domain = GuestFiles.parse(xml).filter(it -> counts(it, local, record));
+    if (domain.isEmpty()) {
+      return Optional.empty();
+    }
+    Optional<byte[]> keptXml = kept.archive().xml(GuestArchive.DEFINED);
+    if (keptXml.filter(it -> Arrays.equals(it, xml)).isPresent()) {
+      return Optional.of(new RecordWithArchive(record, withSnapshots(kept.archive())));
+    }
+    boolean hasSameDisks =
+        record.hasRun()
+            && keptXml
+                .flatMap(GuestFiles::parse)
+                .map(GuestDisks::exclusive)
+                .equals(domain.map(GuestDisks::exclusive));
+    GuestRecord edited =
+        hasSameDisks ? record : record.withDisksOf(domain.get(), config.localDisks()::declares);
+    Traits guest =
+        edited
+            .guest()
+            .examined(
+                GuestFiles.memoryOf(domain.get()),
+                identities().ofStopped(domain.get(), record.guest().identities()),
+                bound(record, domain.get()));
+    return Optional.of(
+        new RecordWithArchive(
+            edited.with(guest), withSnapshots(kept.archive().withDefinition(xml))));
+  }
+
+  private boolean counts(Domain domain, Definition.Local local, GuestRecord record) {
+    if (record.hasRun()) {
+      return new DiskSuccession(record)
+          .refusal(local.name(), domain, Optional.of(local.written()))
+          .isEmpty();
+    }
+    // Without the identity of a disk, another host could not tell whether it has the same one.
+    return !local.disks().isEmpty()
+        && !GuestDisks.isLocal(domain, config.localDisks())
+        && domain.unresolvedVolumes().isEmpty()
+        && DiskIdentities.dataOf(domain).stream().allMatch(it -> identities().find(it).isPresent());
+  }
+
+  private Path leases() {
+    return Path.of(config.diskLeaseDir());
+  }
+
+  private DiskIdentities identities() {
+    return new DiskIdentities(leases());
+  }
+
+  /**
+   * Names what binds a guest to this host. What has bound its last run stays, because that may be
+   * firmware state which could not be copied. A guest without a recorded run may have run before HA
+   * was set up, and would get empty firmware state on another host.
+   */
+  private String bound(GuestRecord record, Domain domain) throws IOException {
+    if (record.hasRun()) {
+      String earlier = record.guest().bound();
+      return earlier.isEmpty() ? GuestFiles.bound(domain, config) : earlier;
+    }
+    boolean hasLocalFirmware =
+        new FirmwareState(domain, Optional.empty(), leases(), _ -> {})
+            .copies().stream().anyMatch(it -> it.written().isPresent() && !it.isShared());
+    return hasLocalFirmware ? UNRECORDED_FIRMWARE : GuestFiles.bound(domain, config);
+  }
+
+  /** Returns an archive with libvirt's list of snapshots, unless its own list is parked. */
+  private GuestArchive withSnapshots(GuestArchive archive) throws IOException {
+    if (archive.parking().isPresent()) {
+      return archive;
+    }
+    Optional<byte[]> defined = archive.xml(GuestArchive.DEFINED);
+    Optional<byte[]> ran = archive.xml(GuestArchive.RUNNING);
+    boolean areForgeable = QemuUid.ofThisHost().isPresent();
+    RecordedSnapshots listed =
+        RecordedSnapshots.of(
+            snapshots,
+            it ->
+                areForgeable
+                    ? new TrustedDefinitions(
+                            defined.flatMap(DomainXml::parse), ran.flatMap(DomainXml::parse))
+                        .vet(it)
+                    : it);
+    return archive.withSnapshots(
+        listed.kept(), listed.leftOut().stream().map(GuestFiles::oneLine).toList());
+  }
+}
