@@ -79,8 +79,8 @@ public final class RetireCommand extends Subcommand {
   @Option(
       names = "--force",
       description =
-          "Retire HOST although it is the last host of some guests. They stay down, and \"leasehold"
-              + " guests GUEST --xml\" still prints their definitions.")
+          "Retire HOST although it is the last host of stopped guests. They stay down, and"
+              + " \"leasehold guests GUEST --xml\" still prints their definitions.")
   boolean force;
 
   @Option(
@@ -251,7 +251,7 @@ public final class RetireCommand extends Subcommand {
                           + " leases are free."
                       : ""));
     }
-    if (!retirement.guests().isEmpty() && !force) {
+    if (!retirement.guests().isEmpty() && !(force && retirement.areAllStopped())) {
       StringBuilder list = new StringBuilder();
       for (GuestRecord guest : retirement.guests()) {
         list.append("\n  ")

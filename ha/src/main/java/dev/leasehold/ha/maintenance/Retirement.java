@@ -9,7 +9,6 @@ import dev.leasehold.lease.Member;
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
@@ -44,19 +43,19 @@ public record Retirement(Set<String> machines, List<GuestRecord> guests) {
             .toList());
   }
 
+  /** Whether all guests are stopped, so that none is left to fail over or to raise an alarm. */
+  public boolean areAllStopped() {
+    return guests.stream()
+        .allMatch(
+            it ->
+                !it.wantsFailover()
+                    && (it.run().end() == End.ON_PURPOSE || it.run().end().isMaintenance()));
+  }
+
   /**
-   * Cancels the failover of the guests, and removes the machines. The records of the guests stay,
-   * because they have the newest definitions.
+   * Removes the machines. The records of the guests stay, because they have the newest definitions.
    */
   public void execute(GuestStore store) throws IOException {
-    for (GuestRecord guest : guests) {
-      // Another host may have started the guest meanwhile.
-      Optional<GuestStore.RecordWithArchive> kept =
-          store.kept(guest.uuid()).filter(it -> it.record().equals(guest));
-      if (kept.isPresent() && guest.run().end() != End.ON_PURPOSE) {
-        boolean _ = store.amend(guest, guest.ended(End.ON_PURPOSE), kept.get().archive());
-      }
-    }
     for (String machine : machines) {
       store.removeHost(machine);
     }

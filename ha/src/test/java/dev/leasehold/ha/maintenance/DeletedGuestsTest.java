@@ -20,6 +20,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.BeforeEach;
@@ -153,6 +154,15 @@ class DeletedGuestsTest {
     assertThat(
             Retirement.of(offers.getFirst().host(), offers, List.of(WEB, db), _ -> false).guests())
         .containsExactly(db);
+  }
+
+  @Test
+  void aRetirementCannotBeForcedWhileAGuestIsLost() {
+    GuestRecord rebooted = RUNNING.ended(GuestRecord.End.HOST_SHUTDOWN);
+    assertThat(List.of(RUNNING, RUNNING.withoutHa(), rebooted))
+        .noneMatch(it -> new Retirement(Set.of("m1"), List.of(it)).areAllStopped());
+    assertThat(List.of(RUNNING.ended(GuestRecord.End.ON_PURPOSE), rebooted.withoutHa()))
+        .allMatch(it -> new Retirement(Set.of("m1"), List.of(it)).areAllStopped());
   }
 
   @Test
