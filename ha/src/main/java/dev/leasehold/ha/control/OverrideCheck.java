@@ -72,7 +72,7 @@ public record OverrideCheck(GuestRecord record, Evidence evidence) {
   /**
    * Whether a holder is only the trace of a run that has ended. A host that lives may hold the
    * lease for a later run, of which there is no record yet. An end on purpose does not count,
-   * because the retirement of a host records that without any proof.
+   * because the retirement of a host in version 0.5.0 has recorded that without any proof.
    */
   private boolean isLeftOver(Holder holder) {
     Liveness liveness = evidence.liveness(holder.member());

@@ -51,6 +51,7 @@ public final class FailoverRun implements World.Driver {
   private final Timing timing;
   private final boolean isSlow;
   private final boolean makesRequests;
+  private final boolean definesFirst;
   private final World world;
   private final Scheduler scheduler;
   private final List<FailoverHost> hosts;
@@ -74,6 +75,7 @@ public final class FailoverRun implements World.Driver {
     this.dice = Dice.named(seed, "failover");
     this.isSlow = seed < 0;
     this.makesRequests = seed % 4 == 0;
+    this.definesFirst = seed % 10 == 4;
     this.timing = new Timing(dice.pick(List.of(10, 20)), dice.pick(List.of(30, 60)));
     RestartPolicy restarts =
         new RestartPolicy(
@@ -124,8 +126,15 @@ public final class FailoverRun implements World.Driver {
     if (isSlow) {
       slowDown();
     }
-    guests.forEach(
-        guest -> dice.pick(hosts).daemon().ifPresent(daemon -> startByHand(daemon, guest)));
+    for (Vm guest : guests) {
+      if (definesFirst) {
+        // Its first record, which two hosts may write, races with the faults and its first start.
+        dice.pick(hosts).files().define(definitions.get(guest));
+        dice.pick(hosts).files().define(definitions.get(guest));
+      } else {
+        dice.pick(hosts).daemon().ifPresent(daemon -> startByHand(daemon, guest));
+      }
+    }
     pass(5);
     if (isSlow) {
       requireProgress();

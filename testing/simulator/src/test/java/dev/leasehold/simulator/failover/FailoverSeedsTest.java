@@ -49,6 +49,7 @@ class FailoverSeedsTest {
               "home: stays",
               "forget",
               "leftover: removed",
+              "definition: recorded",
               "lease file: put back",
               "command: SHARED",
               "undefine",
