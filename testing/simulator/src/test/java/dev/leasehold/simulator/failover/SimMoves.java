@@ -317,6 +317,11 @@ final class SimMoves implements GuestMoves {
   }
 
   @Override
+  public GuestRecord acceptingReplacedDisks(GuestRecord record) {
+    return record; // Simulated disks are never replaced.
+  }
+
+  @Override
   public Optional<String> obstacleToFetch(RecordWithArchive kept, boolean isItsHostAlive) {
     awaitDisks(world.guest(kept.record().uuid()));
     String bound = kept.record().guest().bound();
