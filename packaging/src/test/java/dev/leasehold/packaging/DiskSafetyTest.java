@@ -196,13 +196,14 @@ class DiskSafetyTest {
       assertThat(cockpit.awaitText("body", "Only administrators")).doesNotContain("clicked");
       String migration = "leasehold migrate -- clicked kvm2";
       assertThat(cockpit.spawn(migration, "superuser: 'require'")).isEqualTo("access-denied");
-      assertThat(cockpit.spawn(migration, "err: 'message'")).contains("only root can move guests");
+      assertThat(cockpit.spawn(migration, "err: 'message'"))
+          .contains("only root can move, start or stop guests");
       assertThat(guest.stateOn(kvm1)).isEqualTo("running");
 
       cockpit.turnOnAdministrativeAccess();
       cockpit.click("[data-guest=clicked] [data-action=migrate]");
       cockpit.click("dialog [data-action=confirm]");
-      assertThat(cockpit.awaitText("#job:not([data-state=running])", "Migrate clicked"))
+      assertThat(cockpit.awaitText(".job:not([data-state=running])", "Migrate clicked"))
           .contains("Migrate clicked: done");
       cockpit.awaitText("[data-guest=clicked]", "kvm2");
     }

@@ -4,30 +4,69 @@
 
 import { openDialog } from "./dialog.js";
 import { el } from "./dom.js";
-import { fenceJob, moveJob } from "./jobs.js";
-import { gib } from "./widgets.js";
+import { button, gib } from "./widgets.js";
 
 const paragraph = text => el("p", {}, text);
 const field = (label, input) => el("label", { class: "field" }, label, input);
+const option = (value, ...label) => el("option", { value }, label);
+
+/** "leasehold home" makes one request for each guest. */
+const ONE_BY_ONE = "If you close the page, the guest that is moving arrives, and the others stay.";
+
+/** Returns an option for each host, the one with the most free memory first. */
+function hostOptions(hosts) {
+  const free = host => Math.max(0, host.memory_mib - host.used_mib);
+  return hosts.toSorted((a, b) => free(b) - free(a))
+    .map(host => option(host.name, host.name, host.memory_mib && ` (${gib(free(host))} free)`));
+}
 
 /** Opens the dialog of a command that moves guests. */
-function move({ title, label, body, verb, options = [], operands = () => [] }) {
-  const cold = el("input", { type: "checkbox", name: "cold" });
+function move({ title, label, body, verb, hint, options = [], operands = () => [] }) {
+  const method = el("select", { name: "method" },
+    option("", "Migrate live"),
+    option("--cold", "Migrate live, or else reboot"),
+    option("--restart", "Reboot on the other host"));
   openDialog({
     title,
     label,
-    body: [body, el("label", { class: "choice" }, cold,
-      "If a guest cannot migrate live, shut it down and start it on the other host")],
-    command: () => ({ verb, options: [...options, cold.checked && "--cold"], operands: operands() }),
-    job: moveJob,
+    body: [body, field("Method", method)],
+    command: () => ({ verb, options: [...options, method.value], operands: operands() }),
+    progress: { canCancel: true, hint },
     hasDryRun: true,
   });
 }
 
+export function start(guest, hosts) {
+  const target = el("select", { name: "target" }, option("", "Its last host, or else the best one"), hostOptions(hosts));
+  openDialog({
+    title: `Start ${guest.name}`,
+    label: "Start",
+    body: [paragraph(`The guest was last on ${guest.host}. It starts only if it provably runs nowhere.`),
+      field("Host", target)],
+    command: () => ({ verb: "start", operands: [guest.uuid, target.value].filter(Boolean) }),
+    progress: {},
+  });
+}
+
+export const stop = guest => openDialog({
+  title: `Stop ${guest.name}`,
+  label: "Stop",
+  body: paragraph("The guest is asked to shut down if it runs, and no host restarts it afterwards."),
+  command: () => ({ verb: "stop", operands: [guest.uuid] }),
+  progress: { offer: () => button("destroy", "Destroy", () => destroy(guest), { class: "danger" }) },
+});
+
+const destroy = guest => openDialog({
+  title: `Destroy ${guest.name}`,
+  label: "Destroy",
+  body: paragraph("The guest ends at once, as in a power cut, and loses what it has not written. Its disks stay."),
+  command: () => ({ verb: "stop", options: ["--force"], operands: [guest.uuid] }),
+  progress: {},
+  isDangerous: true,
+});
+
 export function migrate(guest, hosts) {
-  const free = host => Math.max(0, host.memory_mib - host.used_mib);
-  const target = el("select", { name: "target" }, hosts.toSorted((a, b) => free(b) - free(a))
-    .map(host => el("option", { value: host.name }, host.name, host.memory_mib && ` (${gib(free(host))} free)`)));
+  const target = el("select", { name: "target" }, hostOptions(hosts));
   move({
     title: `Migrate ${guest.name}`,
     label: "Migrate",
@@ -50,6 +89,7 @@ export const bringHome = host => move({
   label: "Bring home",
   body: paragraph(`The guests whose home is ${host.name} move back there, one after the other.`),
   verb: "home",
+  hint: ONE_BY_ONE,
   options: [`--host=${host.name}`],
 });
 
@@ -58,6 +98,7 @@ export const sendAllHome = () => move({
   label: "Send home",
   body: paragraph("Each guest that is away moves back to its home, whether or not the filters show it."),
   verb: "home",
+  hint: ONE_BY_ONE,
 });
 
 export const drain = host => move({
@@ -65,13 +106,14 @@ export const drain = host => move({
   label: "Drain",
   body: paragraph(`The running guests move to other hosts, and ${host.name} takes no guests until you end the drain.`),
   verb: "drain",
+  options: ["--yes"], // The dry run has shown the warning about slow storage.
   operands: () => [host.name],
 });
 
 export const endDrain = host => openDialog({
   title: `End the drain of ${host.name}`,
   label: "End drain",
-  body: paragraph("The host takes guests again. Its former guests stay where they are until you bring them home."),
+  body: paragraph("The host takes guests again, and no further guest leaves it. Its former guests stay where they are until you bring them home."),
   command: () => ({ verb: "drain", options: ["--end"], operands: [host.name] }),
 });
 
@@ -109,7 +151,8 @@ export function confirmFence(host) {
       field(`Type ${host.name} to confirm`, typed),
     ],
     command: () => ({ verb: "fenced", options: ["--yes"], operands: [host.name] }),
-    job: fenceJob,
+    // The command ends by watching for late writes, so nothing may cut it short.
+    progress: { mustFinish: true },
     isDangerous: true,
     isReady: () => typed.value.trim() === host.name,
   });

@@ -2,6 +2,7 @@
 // The dialog that precedes every action. It shows the command, and runs it when the user confirms.
 
 import { byId, draw, el, printable } from "./dom.js";
+import { follow } from "./progress.js";
 import { outputOf, spawn } from "./session.js";
 import { button, icon, spinner } from "./widgets.js";
 
@@ -45,11 +46,11 @@ class DryRun {
  * @param label the text of the button that confirms
  * @param body the explanation and the fields
  * @param command returns { verb, options, operands } for the present values of the fields
- * @param job the job of jobs.js that runs a long command; the dialog itself waits for a short one
+ * @param progress the options of follow() for a long command; the dialog itself waits for a short one
  * @param hasDryRun whether the user can confirm only after the command's dry run
  * @param isReady returns whether the fields allow the action
  */
-export function openDialog({ title, label, body, command, job, hasDryRun, isDangerous, isReady = () => true }) {
+export function openDialog({ title, label, body, command, progress, hasDryRun, isDangerous, isReady = () => true }) {
   const dryRun = new DryRun();
   const commandLine = el("code", { class: "soft small" });
   const failure = el("div", { role: "alert" });
@@ -83,9 +84,10 @@ export function openDialog({ title, label, body, command, job, hasDryRun, isDang
     event.preventDefault();
     setBusy(true);
     try {
-      await (job ? job.start(title, argv(command())) : outputOf(spawn(argv(command()))));
+      if (progress) follow(title, argv(command()), progress);
+      else await outputOf(spawn(argv(command())));
       dialog.close();
-      if (job) byId("jobs").focus();
+      if (progress) byId("jobs").focus();
     } catch (error) {
       draw(failure, el("pre", { class: "alert bad" }, error.message));
       setBusy(false);

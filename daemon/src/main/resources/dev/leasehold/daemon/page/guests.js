@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Shows the table of guests, with its filters.
 
-import { migrate, sendAllHome, sendHome, switchHa } from "./actions.js";
+import { migrate, sendAllHome, sendHome, start, stop, switchHa } from "./actions.js";
 import { byId, draw, el } from "./dom.js";
 import { needsAttention } from "./rows.js";
 import { cockpit, isAdmin } from "./session.js";
@@ -9,6 +9,8 @@ import { Pager, button, name, note, tag } from "./widgets.js";
 
 const DNS_NAME = /^[a-z0-9][a-z0-9.-]*$/i;
 const MOVABLE = ["running", "paused", "stopped"];
+const STARTABLE = ["stopped", "failed", "waiting_for_host"];
+const STOPPABLE = ["running", "paused", "failed", "waiting_for_host"];
 const GROUPS = {
   "All states": () => true,
   "Needs attention": needsAttention,
@@ -61,13 +63,14 @@ const haSetting = guest => [
 
 /** @param open the sealed records of the hosts that take guests */
 function actions({ sealed: guest, state, isAway }, open) {
-  if (!guest || !MOVABLE.includes(state)) return undefined;
-  const targets = open.filter(host => host.name !== guest.host);
+  if (!guest) return undefined;
+  const targets = MOVABLE.includes(state) ? open.filter(host => host.name !== guest.host) : [];
+  const action = (id, label, onclick) => button(id, label, onclick, { "aria-label": `${label} ${guest.name}` });
   return el("div", { class: "actions" },
-    isAway && targets.some(host => host.name === guest.home)
-      && button("home", "Send home", () => sendHome(guest), { "aria-label": `Send home ${guest.name}` }),
-    targets.length
-      && button("migrate", "Migrate", () => migrate(guest, targets), { "aria-label": `Migrate ${guest.name}` }));
+    isAway && targets.some(host => host.name === guest.home) && action("home", "Send home", () => sendHome(guest)),
+    targets.length && action("migrate", "Migrate", () => migrate(guest, targets)),
+    STARTABLE.includes(state) && action("start", "Start", () => start(guest, open)),
+    STOPPABLE.includes(state) && action("stop", "Stop", () => stop(guest)));
 }
 
 function table(rows, report, open) {

@@ -6,7 +6,7 @@ import { byId, draw, el } from "./dom.js";
 import { drawGuests } from "./guests.js";
 import { drawHistory, refreshHistory } from "./history.js";
 import { drawHosts } from "./hosts.js";
-import { drawJobs, pollJobs } from "./jobs.js";
+import { drawProgress } from "./progress.js";
 import { guestRows, hostRows } from "./rows.js";
 import { hasLimitedAccess, isHidden, readReport } from "./session.js";
 import { drawStorage } from "./storage.js";
@@ -50,7 +50,7 @@ function drawPage() {
   document.body.classList.toggle("old", isOld());
   byId("read-only").hidden = !hasLimitedAccess();
   draw(byId("stale"), staleness().map(text => el("p", { class: "alert warn" }, prose(text))));
-  drawJobs();
+  drawProgress();
   if (!view) return;
   const { report } = view;
   const alarm = isOld() ? "Out of date" : report.verdict.level !== "ok" && splitVerdict(report.verdict)[0];
@@ -64,19 +64,18 @@ function drawPage() {
   drawStorage(report);
 }
 
-/** Repeats a step while the page is visible, and never begins it before the last one has ended. */
-async function repeat(step, pauseMs) {
+/** Polls while the page is visible, and never begins a poll before the last one has ended. */
+async function keepPolling() {
   const isSkipped = isHidden();
   try {
-    if (!isSkipped) await step();
+    if (!isSkipped) await pollReport();
   } finally {
-    setTimeout(() => repeat(step, pauseMs), isSkipped ? 250 : pauseMs);
+    setTimeout(keepPolling, isSkipped ? 250 : POLL_MS);
   }
 }
 
 followTheme();
 window.addEventListener("redraw", drawPage);
-repeat(pollReport, POLL_MS);
-repeat(pollJobs, 1000);
+keepPolling();
 // A report also grows old while the page is hidden, or while the daemon hangs.
 setInterval(() => isOld() !== document.body.classList.contains("old") && drawPage(), 1000);

@@ -21,8 +21,8 @@ export const hasLimitedAccess = () => superuser?.Current === "none";
 export const isHidden = () => (cockpit ?? document).hidden;
 
 /** Runs a program as root, without a shell. Its errors are part of its output. */
-export const spawn = argv =>
-  cockpit.spawn(argv, { superuser: "require", err: "out", environ: ["LC_ALL=C.UTF-8"] });
+export const spawn = (argv, options) =>
+  cockpit.spawn(argv, { superuser: "require", err: "out", environ: ["LC_ALL=C.UTF-8", "TERM=dumb"], ...options });
 
 /** Resolves to the output of a process of spawn(), or rejects with that output as the message. */
 export const outputOf = process => new Promise((resolve, reject) =>

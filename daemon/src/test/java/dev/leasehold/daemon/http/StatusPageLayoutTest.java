@@ -41,6 +41,7 @@ class StatusPageLayoutTest {
 
   private static final String HOSTILE = "--cold <img src=x> $(id) %n&x=#";
   private static final String COMMANDS = "commands.join(' ')";
+  private static final String LAST_COMMAND = "commands.at(-1)";
   private static final String CONFIRM = "dialog[open] [data-action=confirm]";
 
   /** How far the page or one of its parts reaches beyond its width, in pixels. */
@@ -138,9 +139,63 @@ class StatusPageLayoutTest {
     assertThat(browser.value(COMMANDS)).contains("leasehold|mute|--|guest_down|" + HOSTILE);
     click("[data-action=migrate]");
     confirm();
-    assertThat(browser.value("commands.find(it => it.startsWith('systemd-run'))"))
-        .endsWith("|--|leasehold|migrate|--|" + new UUID(0, 1) + "|kvm1")
-        .doesNotContain("$", "%");
+    assertThat(browser.value(LAST_COMMAND))
+        .isEqualTo("leasehold|migrate|--|" + new UUID(0, 1) + "|kvm1");
+  }
+
+  @Test
+  void offersStartAndStopByTheStateAndStartsOnAnyHost() throws Exception {
+    state.withObject("/guests/1").put("state", "stopped").put("state_words", "stopped");
+    state.withObject("/guests/4").put("state", "waiting_for_fencing");
+    open();
+    assertThat(actionsOf("web-shop-0")).isEqualTo("migrate,stop");
+    assertThat(actionsOf("web-shop-4")).isEmpty();
+    assertThat(actionsOf("web-shop-7")).isEqualTo("start,stop");
+    click("[data-guest=web-shop-7] [data-action=start]");
+    confirm();
+    assertThat(browser.value(LAST_COMMAND)).isEqualTo("leasehold|start|--|" + new UUID(0, 7));
+
+    type("#guest-group", "Stopped");
+    assertThat(actionsOf("web-shop-1")).isEqualTo("migrate,start");
+    click("[data-guest=web-shop-1] [data-action=start]");
+    type("[name=target]", "kvm1");
+    confirm();
+    assertThat(browser.value(LAST_COMMAND))
+        .isEqualTo("leasehold|start|--|" + new UUID(0, 1) + "|kvm1");
+  }
+
+  @Test
+  void destroysOnlyAfterAStopAndASecondConfirmation() throws Exception {
+    open();
+    click("[data-guest=web-shop-2] [data-action=stop]");
+    assertThat(browser.value(COMMANDS)).isEmpty();
+    confirm();
+    String stop = "leasehold|stop|--|" + new UUID(0, 2);
+    assertThat(browser.value(all(".job button", "dataset.action"))).isEqualTo("destroy");
+    browser.value("followed.print('has not shut down'), followed.reject({exit_status: 1})");
+    browser.until(all(".job[data-state=failed]", "innerText"), "has not shut down");
+
+    click(".job [data-action=destroy]");
+    assertThat(browser.value(COMMANDS)).isEqualTo(stop);
+    confirm();
+    assertThat(browser.value(LAST_COMMAND)).isEqualTo(stop.replace("|--|", "|--force|--|"));
+  }
+
+  @Test
+  void cancelsTheDrainOfAnotherHostWithOneCtrlC() throws Exception {
+    open();
+    click("[data-host=ginkgo] [data-action=drain]");
+    type("[name=method]", "--restart");
+    confirm();
+    assertThat(browser.value(LAST_COMMAND)).isEqualTo("leasehold|drain|--yes|--restart|--|ginkgo");
+
+    click(".job [data-action=cancel]");
+    assertThat(browser.value("encodeURI(followed.typed)")).isEqualTo("%04%03");
+    assertThat(browser.value(all(".job button", "dataset.action"))).isEmpty();
+    browser.value("followed.reject({exit_status: 130})");
+    browser.until(all(".job", "dataset.state"), "cancelled");
+    click(".job [data-action=dismiss]");
+    assertThat(browser.value(one(".job"))).isEqualTo("null");
   }
 
   @Test
@@ -168,7 +223,8 @@ class StatusPageLayoutTest {
     assertThat(browser.value(one(CONFIRM) + ".disabled")).isEqualTo("true");
     type("[name=confirm]", "ginkgo");
     confirm();
-    assertThat(browser.value(COMMANDS)).contains("|--|leasehold|fenced|--yes|--|ginkgo");
+    assertThat(browser.value(COMMANDS))
+        .isEqualTo("setsid|--fork|--wait|leasehold|fenced|--yes|--|ginkgo");
 
     served = "";
     browser.until(all("#stale", "innerText"), "of 12:04:05. The daemon does not answer");
@@ -224,6 +280,10 @@ class StatusPageLayoutTest {
   /** Returns an expression that lists a property of all matching elements. */
   private static String all(String selector, String property) {
     return "[...document.querySelectorAll('%s')].map(e => e.%s)".formatted(selector, property);
+  }
+
+  private static String actionsOf(String guest) throws InterruptedException {
+    return browser.value(all("[data-guest=" + guest + "] .actions button", "dataset.action"));
   }
 
   private static void click(String selector) throws InterruptedException {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Stands in for Cockpit with administrative access. It notes each command, and runs none.
+// Stands in for Cockpit with administrative access. It notes the command of each action, and runs none.
 
 window.commands = [];
 
@@ -10,9 +10,17 @@ Date.now = () => window.now;
 window.cockpit = {
   dbus: () => ({ proxy: () => Object.assign(new EventTarget(), { Current: "sudo" }) }),
 
-  spawn(argv) {
-    window.commands.push(argv.join("|"));
-    return Object.assign(Promise.resolve(""), { close() {} });
+  // A command succeeds at once, unless the page follows its output. The test then ends window.followed.
+  spawn(argv, { pty }) {
+    if (argv[1] !== "events") window.commands.push(argv.join("|"));
+    const { promise, resolve, reject } = Promise.withResolvers();
+    const process = { typed: "", resolve, reject };
+    queueMicrotask(() => process.print || resolve(""));
+    return Object.assign(promise, {
+      close() {},
+      stream: print => (window.followed = Object.assign(process, { print })),
+      input: text => (process.typed += pty ? text : ""),
+    });
   },
 
   channel() {
