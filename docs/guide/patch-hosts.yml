@@ -1,0 +1,45 @@
+# Patches the Debian hosts of a cluster with HA one after the other, without downtime for their guests:
+#
+#     ansible-playbook -i INVENTORY patch-hosts.yml
+#
+# The first failure ends the play, and its host may stay drained. Remove the cause, run
+# "leasehold drain HOST --end --bring-back", and start again.
+- hosts: kvm
+  become: true
+  gather_facts: false
+  serial: 1
+  any_errors_fatal: true
+  vars:
+    report: "{{ (status.stdout | default('{}', true) | from_json).report | default({}, true) }}"
+    problems: "{{ report.problems | default([]) | map(attribute='kind') | list }}"
+  tasks:
+    - name: Wait until the cluster can lose any one host
+      ansible.builtin.command: leasehold status --json
+      register: status
+      until: >-
+        status.rc == 0 and report.host.covered | default(false, true)
+        and 'host_loss_not_covered' not in problems and 'host_without_ha' not in problems
+      retries: 120
+      delay: 5
+      changed_when: false
+
+    # This fails unless the host is empty. Add --cold to shut down the guests that cannot migrate.
+    - name: Drain the host
+      ansible.builtin.command: leasehold drain --yes
+
+    - name: Fetch the lists of packages
+      ansible.builtin.command: apt-get update --error-on=any
+
+    # On Fedora and RHEL, replace both commands of apt-get by "dnf -y upgrade".
+    - name: Upgrade the packages
+      ansible.builtin.command: apt-get -y -o Dpkg::Options::=--force-confold dist-upgrade
+      environment:
+        DEBIAN_FRONTEND: noninteractive
+
+    - name: Reboot, and wait until Leasehold protects the host again
+      ansible.builtin.reboot:
+        test_command: leasehold status
+        reboot_timeout: 1200
+
+    - name: End the drain, and bring the guests back
+      ansible.builtin.command: leasehold drain --end --bring-back
