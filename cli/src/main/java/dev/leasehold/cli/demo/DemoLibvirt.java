@@ -87,12 +87,12 @@ record DemoLibvirt(DemoLibvirt.Starter starter)
   }
 
   @Override
-  public void autostart(UUID guest, String name) throws IOException {
+  public List<String> autostart(UUID guest, String name) throws IOException {
     throw new IOException("the demo has no autostart");
   }
 
   @Override
-  public void startAfterOutage(String name, String images) throws IOException {
+  public List<String> startAfterOutage(String name, String images) throws IOException {
     throw new IOException("the demo has no definitions");
   }
 

@@ -72,15 +72,20 @@ public interface GuestStarts {
   Restart prepare(RecordWithArchive lost, Origin origin, Optional<Instant> lostAt)
       throws IOException;
 
-  /** Starts a guest by its persistent definition, as libvirt's autostart would. */
-  void autostart(UUID guest, String name) throws IOException;
+  /**
+   * Starts a guest by its persistent definition, as libvirt's autostart would.
+   *
+   * @return see {@link Restart#leftOut}
+   */
+  List<String> autostart(UUID guest, String name) throws IOException;
 
   /**
    * Starts a guest by its persistent definition, with the backing files that it had.
    *
    * @param images see {@link GuestProcess#images}
+   * @return see {@link Restart#leftOut}
    */
-  void startAfterOutage(String name, String images) throws IOException;
+  List<String> startAfterOutage(String name, String images) throws IOException;
 
   /**
    * Gives libvirt a guest's parked list of snapshots, in place of any list from an earlier stay.

@@ -330,8 +330,9 @@ final class Starter {
     String name = run.guest().name();
     GuestRecord begun = run.attempted(leases.untouched(), List.of(), Optional.of(hosts.me()));
     noteOutage(begun, outage);
+    List<String> leftOut;
     try {
-      ports.starts().startAfterOutage(name, outage.images());
+      leftOut = ports.starts().startAfterOutage(name, outage.images());
     } catch (IOException e) {
       noteOutage(begun, outage); // The guest may have got its leases, which ends the note.
       LeaseEvidence after = LeaseEvidence.read(begun, hosts, ports.cluster());
@@ -341,16 +342,16 @@ final class Starter {
       return Optional.of(messageOf(e));
     }
     ledger.change(GuestNote::running);
-    ports
-        .daemon()
-        .report(
-            GuestEvent.of(
-                GuestEvent.Kind.RESTARTED,
-                run.uuid(),
-                name,
-                "guest %s was stopped when a storage outage had lasted too long, and was restarted"
-                    .formatted(name)));
+    reportStarted(
+        name, "was stopped when a storage outage had lasted too long, and was restarted", leftOut);
     return Optional.empty();
+  }
+
+  private void reportStarted(String name, String how, List<String> leftOut) {
+    List<String> clauses = new ArrayList<>(List.of("guest %s %s".formatted(name, how)));
+    clauses.addAll(leftOut);
+    String message = String.join("; ", clauses);
+    ports.daemon().report(GuestEvent.of(GuestEvent.Kind.RESTARTED, ledger.uuid(), name, message));
   }
 
   private void noteOutage(GuestRecord run, GuestNote.Outage outage) {
@@ -370,7 +371,10 @@ final class Starter {
       if (defined.isPresent()
           && !ports.processes().hasProcess(ledger.uuid(), defined.get().name())) {
         requireNoNamesake(defined.get().name());
-        ports.starts().autostart(ledger.uuid(), defined.get().name());
+        List<String> leftOut = ports.starts().autostart(ledger.uuid(), defined.get().name());
+        if (!leftOut.isEmpty()) {
+          reportStarted(defined.get().name(), "was started at boot", leftOut);
+        }
       }
       return Optional.empty();
     } catch (IOException e) {

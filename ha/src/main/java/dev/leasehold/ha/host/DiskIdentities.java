@@ -4,6 +4,7 @@ package dev.leasehold.ha.host;
 import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.ha.host.MediaProbe.Fault;
 import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.libvirt.GuestDisks;
@@ -13,6 +14,7 @@ import dev.leasehold.linux.Mounts.Mount;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.Target;
 import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
@@ -20,6 +22,7 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -95,7 +98,7 @@ public final class DiskIdentities {
         .flatMap(
             path ->
                 among(known, path)
-                    .or(() -> domain.media().contains(path) ? medium(path) : find(path))
+                    .or(() -> domain.media().contains(path) ? medium(path, _ -> {}) : find(path))
                     .stream())
         .toList();
   }
@@ -192,15 +195,30 @@ public final class DiskIdentities {
             .orElseGet(() -> Sharing.of(here.get().type()) == Sharing.SHARED);
   }
 
-  /** Says why a medium cannot stay in its drive, as in {@code is missing}; empty if it can. */
-  Optional<String> faultOfMedium(GuestRecord record, String path, boolean isSameHost) {
-    Optional<DiskIdentity> here = path.startsWith("/") ? medium(path) : Optional.empty();
-    if (here.isEmpty()) {
-      return isHiddenFromDaemon(path) ? Optional.empty() : Optional.of("is missing");
+  /**
+   * Says why a medium of a guest cannot stay in its drive; empty if it can.
+   *
+   * @param had the identities that the guest's media must have, as far as it lists them
+   */
+  Optional<Fault> faultOfMedium(
+      String path, Domain guest, List<DiskIdentity> had, boolean isSameHost, MediaProbe probe) {
+    return path.startsWith("/")
+        ? probe.faultOf(path, guest, mounts, () -> faultOfMedium(path, had, isSameHost))
+        : Optional.of(Fault.MISSING);
+  }
+
+  private Optional<Fault> faultOfMedium(String path, List<DiskIdentity> had, boolean isSameHost) {
+    List<IOException> failures = new ArrayList<>();
+    Optional<DiskIdentity> here = medium(path, failures::add);
+    if (failures.stream().anyMatch(Reason::isNoAnswer)) {
+      return Optional.of(Fault.NO_ANSWER);
     }
-    return among(record.guest().identities(), path)
-        .filter(had -> !had.isSame(here.get(), isSameHost))
-        .map(_ -> "is another medium than the guest had");
+    if (here.isEmpty()) {
+      return isHiddenFromDaemon(path) ? Optional.empty() : Optional.of(Fault.MISSING);
+    }
+    return among(had, path)
+        .filter(it -> !it.isSame(here.get(), isSameHost))
+        .map(_ -> Fault.OTHER_MEDIUM);
   }
 
   /**
@@ -283,16 +301,17 @@ public final class DiskIdentities {
   }
 
   /** The identity of a CD: that of the host's drive, or a digest of the image's size and head. */
-  private Optional<DiskIdentity> medium(String path) {
-    return find(path)
+  private Optional<DiskIdentity> medium(String path, Consumer<IOException> onFault) {
+    return find(path, onFault)
         .map(
             found ->
                 found.type().equals(DiskIdentity.DEVICE)
                     ? found
-                    : new DiskIdentity(path, DiskIdentity.MEDIUM, digestOf(path), 0, false));
+                    : new DiskIdentity(
+                        path, DiskIdentity.MEDIUM, digestOf(path, onFault), 0, false));
   }
 
-  private static String digestOf(String path) {
+  private static String digestOf(String path, Consumer<IOException> onFault) {
     try {
       Path real = Path.of(path).toRealPath();
       try (OpenDirectory directory =
@@ -303,6 +322,7 @@ public final class DiskIdentities {
         return size + ":" + UUID.nameUUIDFromBytes(head);
       }
     } catch (IOException e) {
+      onFault.accept(e);
       return ""; // QEMU's user may be allowed to read what root is not.
     }
   }

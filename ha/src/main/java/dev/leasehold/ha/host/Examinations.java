@@ -4,11 +4,11 @@ package dev.leasehold.ha.host;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
@@ -20,14 +20,14 @@ import java.util.function.Supplier;
 /**
  * Runs each examination of a guest's storage on another thread, so that a mount which hangs holds
  * up no guest on other storage. While one examination hangs, guests with the same mounts are not
- * examined. Not thread-safe.
+ * examined. Thread-safe.
  */
 final class Examinations {
   private static final int MAX_HANGING = 8;
   private static final String HANGS = "the storage of its disks does not answer; check the mounts";
 
   /** The examinations that have not ended in time, by the mount points of their guests. */
-  private final Map<Set<String>, FutureTask<?>> hanging = new HashMap<>();
+  private final Map<Set<String>, FutureTask<?>> hanging = new ConcurrentHashMap<>();
 
   private final Executor threads =
       Executors.newCachedThreadPool(

@@ -18,6 +18,7 @@ import dev.leasehold.libvirt.client.Availability;
 import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainXml;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.domain.SnapshotList;
@@ -63,6 +64,9 @@ public record GuestStarter(
 
   /** How long to wait for a QEMU to exit after it was killed because its start hung. */
   private static final Duration EXIT = Duration.ofSeconds(10);
+
+  /** The time limit for a CD leaves room for a share that is mounted on demand. */
+  private static final MediaProbe MEDIA = new MediaProbe(Duration.ofSeconds(15));
 
   private static final int SIGKILL = 9;
 
@@ -112,22 +116,119 @@ public record GuestStarter(
   }
 
   @Override
-  public void autostart(UUID guest, String name) throws IOException {
+  public List<String> autostart(UUID guest, String name) throws IOException {
     new HeldGuests(state).requireFree(guest);
-    libvirt.start(guest, false, newDeadline());
+    Launch launch = byDefinition(guest, name, /* discardsMemory= */ false);
+    launch.call().run(newDeadline());
+    return launch.definition().leftOut();
   }
 
   @Override
-  public void startAfterOutage(String name, String images) throws IOException {
-    DomainXml persistent =
-        LibvirtFiles.read(GuestFiles.DEFINITIONS, name)
-            .flatMap(GuestStarter::parse)
-            .orElseThrow(() -> new IOException("it is not defined on this host"));
-    Vetted vetted = BackingFiles.asInLastRun(persistent, parse(images));
+  public List<String> startAfterOutage(String name, String images) throws IOException {
+    AdaptedDefinition adapted = adapt(requireDefinition(name));
+    requireBootable(adapted);
+    Vetted vetted = BackingFiles.asInLastRun(adapted.xml(), parse(images));
     if (vetted.unfit().isPresent()) {
       throw new IOException(vetted.unfit().get() + BEWARE_OF_HEADERS);
     }
     libvirt.create(vetted.xml().text(), newDeadline());
+    return adapted.leftOut();
+  }
+
+  /** The call of libvirt that starts a guest, and the definition that the guest gets by it. */
+  private record Launch(AdaptedDefinition definition, Call call) {}
+
+  private interface Call {
+    void run(BooleanSupplier isGivenUp) throws LibvirtException;
+  }
+
+  /** Starts a guest as it ran. This never restores memory that was saved on this host. */
+  private Launch byRecord(StartPlan plan) {
+    AdaptedDefinition adapted = plan.run().withFreePorts(new HostInventory()::hasListener);
+    return new Launch(adapted, it -> libvirt.create(adapted.xml().text(), it));
+  }
+
+  /**
+   * Starts a persistent guest as {@code virsh start} does. If the guest must do without something,
+   * only this run lacks it, and the persistent definition stays as it is.
+   */
+  private Launch byDefinition(UUID guest, String name, boolean discardsMemory) throws IOException {
+    Path memory = RebootStart.memoryOf(name);
+    boolean restores = !discardsMemory && GuestFiles.changed(memory).isPresent();
+    Optional<DomainXml> saved = restores ? savedDefinition(guest) : Optional.empty();
+    AdaptedDefinition adapted = adapt(saved.isPresent() ? saved.get() : requireDefinition(name));
+    // Memory that cannot be read is left to libvirt, which discards it if it was saved in part.
+    if (adapted.leftOut().isEmpty() || (restores && saved.isEmpty())) {
+      return new Launch(
+          new AdaptedDefinition(adapted.xml()), it -> libvirt.start(guest, discardsMemory, it));
+    }
+    String xml = adapted.xml().text();
+    if (restores) {
+      return new Launch(adapted, it -> restore(guest, memory, xml, it));
+    }
+    requireBootable(adapted);
+    return new Launch(
+        adapted,
+        isGivenUp -> {
+          if (discardsMemory) {
+            libvirt.discardMemory(guest);
+          }
+          libvirt.create(xml, isGivenUp);
+        });
+  }
+
+  /**
+   * Restores a guest by a changed definition. That definition must not be written into the saved
+   * memory, because the time of that file tells whether the memory is stale.
+   */
+  private void restore(UUID guest, Path memory, String xml, BooleanSupplier isGivenUp)
+      throws LibvirtException {
+    libvirt.restore(memory, xml, isGivenUp);
+    try {
+      libvirt.discardMemory(guest);
+    } catch (LibvirtException e) {
+      log.warn(
+          "the stale memory state %s was not removed: %s; run: virsh managedsave-remove %s"
+              .formatted(memory, e.message(), guest));
+    }
+  }
+
+  private Optional<DomainXml> savedDefinition(UUID guest) throws LibvirtException {
+    try {
+      return parse(libvirt.savedXml(guest));
+    } catch (LibvirtException e) {
+      if (!e.isRefusal()) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  /** Adapts a definition of this host's own, whose paths may lead to any medium. */
+  private AdaptedDefinition adapt(DomainXml wanted) throws IOException {
+    Domain domain = StartPlan.interpret(wanted);
+    DiskIdentities here = new DiskIdentities(leases());
+    return new AdaptedDefinition(wanted)
+        .withoutFaultyMedia(it -> here.faultOfMedium(it.name(), domain, List.of(), true, MEDIA))
+        .withFreePorts(new HostInventory()::hasListener);
+  }
+
+  private static void requireBootable(AdaptedDefinition adapted) throws IOException {
+    if (adapted.bootRefusal().isPresent()) {
+      throw new IOException(adapted.bootRefusal().get());
+    }
+  }
+
+  private Path leases() {
+    return Path.of(config.diskLeaseDir());
+  }
+
+  private static DomainXml requireDefinition(String name) throws IOException {
+    return definitionOf(name).orElseThrow(() -> new IOException("it is not defined on this host"));
+  }
+
+  private static Optional<DomainXml> definitionOf(String name) {
+    return LibvirtFiles.read(GuestFiles.DEFINITIONS, name).flatMap(GuestStarter::parse);
   }
 
   private static Optional<DomainXml> parse(String xml) {
@@ -149,7 +250,10 @@ public record GuestStarter(
     // A failover never uses "virsh start", which would restore stale memory saved on this host.
     RebootStart how = origin == Origin.REBOOT ? RebootStart.of(record) : RebootStart.CREATE;
     Optional<DomainXml> edited = newerDefinition(record, isSameHost, lostAt);
-    StartPlan plan = StartPlan.of(kept, isSameHost, Path.of(config.diskLeaseDir()), edited);
+    StartPlan plan =
+        how == RebootStart.CREATE
+            ? StartPlan.of(kept, isSameHost, leases(), edited, MEDIA)
+            : StartPlan.withoutMedia(kept, leases());
     HostInventory inventory = new HostInventory();
     Optional<FailoverObstacle> obstacle =
         new StartCheck(record, plan).obstacle(inventory, isSameHost);
@@ -162,21 +266,25 @@ public record GuestStarter(
     } else {
       LogicalVolumes.HOST.activate(data);
     }
+    Launch launch =
+        how == RebootStart.CREATE
+            ? byRecord(plan)
+            : byDefinition(record.uuid(), record.guest().name(), how == RebootStart.BOOT);
     // This follows the activation, because a pool of logical volumes lists only the active ones.
     Destination here = new Destination(libvirt);
-    here.refreshPools(plan.xml());
+    here.refreshPools(launch.definition().xml().text());
     if (!isSameHost) {
       define(record, plan, edited.isPresent());
       here.listSnapshots(kept).ifPresent(log::warn);
     }
-    return new Prepared(this, record, plan, how);
+    return new Prepared(this, record, launch);
   }
 
-  private record Prepared(GuestStarter starter, GuestRecord record, StartPlan plan, RebootStart how)
+  private record Prepared(GuestStarter starter, GuestRecord record, Launch launch)
       implements Restart {
     @Override
     public List<String> leftOut() {
-      return plan.leftOut();
+      return launch.definition().leftOut();
     }
 
     @Override
@@ -188,12 +296,7 @@ public record GuestStarter(
                   isRecording.getAsBoolean()
                       || starter.holdersOf(record).anyMatch(HolderSnapshot::commandActive),
               () -> starter.usedTicks(record));
-      BooleanSupplier isGivenUp = () -> starter.isCancelled.getAsBoolean() || deadline.isOver();
-      if (how == RebootStart.CREATE) {
-        starter.libvirt.create(plan.xml(), isGivenUp);
-      } else {
-        starter.libvirt.start(record.uuid(), how == RebootStart.BOOT, isGivenUp);
-      }
+      launch.call().run(() -> starter.isCancelled.getAsBoolean() || deadline.isOver());
     }
 
     @Override
@@ -263,9 +366,7 @@ public record GuestStarter(
     Optional<Instant> changed = GuestFiles.changed(GuestFiles.defined(name));
     boolean isNewer =
         isSameHost || lostAt.flatMap(lost -> changed.filter(lost::isBefore)).isPresent();
-    return LibvirtFiles.read(GuestFiles.DEFINITIONS, name)
-        .filter(_ -> isNewer)
-        .flatMap(xml -> DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8)));
+    return definitionOf(name).filter(_ -> isNewer);
   }
 
   /**

@@ -175,7 +175,8 @@ public final class HostInventory {
           unless(
               !hasListener(Long.parseLong(name)),
               "port " + name + " of its display is in use",
-              "give the display autoport='yes'");
+              "a failover gives it another port, but a live migration fails; give the display"
+                  + " autoport='yes'");
       case PROCESSOR ->
           unless(
               Long.parseLong(name) <= last("cpu"),
@@ -279,7 +280,8 @@ public final class HostInventory {
         && uplinks.stream().noneMatch(it -> lines(devices + it + "/carrier").contains("1"));
   }
 
-  private boolean hasListener(long port) {
+  /** Whether a process of this host listens on a TCP port, at whichever address. */
+  boolean hasListener(long port) {
     return Stream.of("proc/net/tcp", "proc/net/tcp6")
         .flatMap(table -> lines(table).stream())
         .map(LISTENER::matcher)

@@ -4,6 +4,7 @@ package dev.leasehold.ha.host;
 import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.ha.host.GuestChecker.Examination;
+import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
@@ -40,6 +41,9 @@ public final class LocalCheck implements GuestChecker.CheckPort {
   private final Hypervisor libvirt;
   private final HostInventory firstInventory = new HostInventory();
   private final Examinations examinations = new Examinations();
+
+  /** A CD that hangs must leave time for the rest of the examination. */
+  private final MediaProbe media = new MediaProbe(EXAMINATION.dividedBy(2));
 
   /** Reads nothing yet. */
   public LocalCheck(
@@ -114,7 +118,7 @@ public final class LocalCheck implements GuestChecker.CheckPort {
 
   private Examination onStorage(RecordWithArchive guest) throws IOException {
     GuestRecord record = guest.record();
-    StartPlan plan = StartPlan.of(guest, false, leases);
+    StartPlan plan = StartPlan.of(guest, false, leases, Optional.empty(), media);
     StartCheck check = new StartCheck(record, plan);
     boolean ejects = plan.ejects();
     Optional<FailoverObstacle> ofVolumes =
@@ -127,9 +131,16 @@ public final class LocalCheck implements GuestChecker.CheckPort {
             .withDeadLink(check.deadLink(host));
   }
 
+  /** Returns the mount points without which a guest cannot start, so not those of its CDs. */
   private static Set<String> mountsOf(GuestRecord guest) {
     Mounts table = Mounts.own();
+    List<String> cds =
+        guest.guest().identities().stream()
+            .filter(it -> it.type().equals(DiskIdentity.MEDIUM))
+            .map(DiskIdentity::path)
+            .toList();
     return guest.guest().paths().stream()
+        .filter(path -> !cds.contains(path.path()))
         .flatMap(path -> table.above(path.path()).stream())
         .map(Mounts.Mount::point)
         .collect(Collectors.toSet());
@@ -142,6 +153,6 @@ public final class LocalCheck implements GuestChecker.CheckPort {
 
   @Override
   public Object storageVersion() {
-    return List.of(inventory().storageVersion(), examinations.hanging());
+    return List.of(inventory().storageVersion(), examinations.hanging(), media.hanging());
   }
 }

@@ -23,6 +23,11 @@ enum RebootStart {
   /** Where libvirt keeps the files of {@code virsh managedsave}. */
   static final Path SAVED = Path.of("/var/lib/libvirt/qemu/save");
 
+  /** The file of a guest's saved memory, whether it exists or not. */
+  static Path memoryOf(String guest) {
+    return SAVED.resolve(guest + ".save");
+  }
+
   /**
    * Chooses the start of the guest of a record.
    *
@@ -32,7 +37,7 @@ enum RebootStart {
   static RebootStart of(GuestRecord record) throws IOException {
     String name = record.guest().name();
     if (GuestFiles.uuidOf(name).equals(Optional.of(record.uuid()))) {
-      Optional<Instant> saved = GuestFiles.changed(SAVED.resolve(name + ".save"));
+      Optional<Instant> saved = GuestFiles.changed(memoryOf(name));
       return of(saved, record.run().noted());
     }
     if (!record.isConsistent() || !record.guest().unfit().isEmpty()) {

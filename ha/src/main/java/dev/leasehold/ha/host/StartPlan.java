@@ -2,6 +2,8 @@
 package dev.leasehold.ha.host;
 
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.ha.host.MediaProbe.Fault;
+import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
@@ -11,30 +13,29 @@ import dev.leasehold.libvirt.domain.DomainXml.Medium;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
  * How this host would start a lost guest. Making a plan changes nothing, so the failover check and
- * the real start use the same plan. It blocks for as long as the guest's storage does.
+ * the real start use the same plan. It blocks for as long as the storage of the guest's disks does.
  *
  * <p>The guest starts with the hardware that it ran with, less what belonged only to its last run
- * or its last host. A CD that this host lacks is ejected.
+ * or its last host. A CD that this host cannot read is left out of this run.
  *
- * @param xml the text for {@code virsh create}
- * @param domain what that text says on this host
+ * @param run the definition for {@code virsh create}
+ * @param domain what that definition says on this host
  * @param persistent the text for {@code virsh define}; empty for a transient guest
- * @param leftOut what the guest had and does not get, each as a clause for people
  * @param ejects whether the guest does not get one of its CDs
  * @param refusal why the guest's data rule out a start on this host; empty if they do not
  */
 public record StartPlan(
-    String xml,
+    AdaptedDefinition run,
     Domain domain,
     Optional<String> persistent,
-    List<String> leftOut,
     boolean ejects,
     Optional<String> refusal) {
 
@@ -42,7 +43,7 @@ public record StartPlan(
    * The directories of guests beside which pools are looked up. Both are needed, because a defined
    * pool may not be active yet, and an active pool need not be defined.
    */
-  private static final List<Path> POOLS_BESIDE =
+  static final List<Path> POOLS_BESIDE =
       List.of(ConfigFiles.RUNNING_GUESTS, GuestFiles.DEFINITIONS);
 
   /**
@@ -50,75 +51,100 @@ public record StartPlan(
    *
    * @param isSameHost whether the guest ran on this host
    * @param leases the lease directory
+   * @param edited this host's definition of the guest, if it is newer than the definition in the
+   *     record. The CDs that an administrator has ejected from it stay out
    * @throws IOException if the archive is damaged
    */
-  public static StartPlan of(GuestStore.RecordWithArchive kept, boolean isSameHost, Path leases)
-      throws IOException {
-    return of(kept, isSameHost, leases, Optional.empty());
-  }
-
-  /**
-   * Like {@link #of(GuestStore.RecordWithArchive, boolean, Path)}, but leaves out the CDs that an
-   * administrator has ejected.
-   *
-   * @param edited this host's definition of the guest, if it is newer than the definition in the
-   *     record
-   */
-  public static StartPlan of(
+  static StartPlan of(
       GuestStore.RecordWithArchive kept,
       boolean isSameHost,
       Path leases,
-      Optional<DomainXml> edited)
+      Optional<DomainXml> edited,
+      MediaProbe probe)
       throws IOException {
-    GuestRecord record = kept.record();
-    DiskIdentities here = new DiskIdentities(leases);
     Optional<String> persistent = persistentIn(kept.archive());
     Optional<DomainXml> defined =
         persistent.flatMap(it -> DomainXml.parse(it.getBytes(StandardCharsets.UTF_8)));
-    byte[] untrusted = kept.archive().xml(GuestArchive.LEFT_OUT).orElse(new byte[0]);
-    List<String> leftOut =
-        new ArrayList<>(new String(untrusted, StandardCharsets.UTF_8).lines().toList());
-
-    DomainXml xml = running(kept.archive()).withoutAllocations().withoutImpliedParts();
-    if (defined.isPresent()) {
-      xml = xml.withCpuModelOf(defined.get());
-      if (xml.isFirstBootOf(defined.get())) {
-        xml = xml.bootingLike(defined.get());
-        leftOut.add("the settings for the first boot of its installation were left out");
-      }
-    }
-    boolean ejects = false;
-    for (Medium medium : xml.media(POOLS_BESIDE)) {
-      boolean isEjectedByHand =
-          edited.filter(it -> it.hasEmpty(medium.drive())).isPresent()
-              && defined.filter(it -> !it.hasEmpty(medium.drive())).isPresent();
-      Optional<String> fault =
-          here.faultOfMedium(record, medium.name(), isSameHost)
-              .or(() -> Optional.of("was ejected by hand").filter(_ -> isEjectedByHand));
-      if (fault.isPresent()) {
-        xml = xml.ejecting(medium.drive());
-        ejects = true;
-        leftOut.add(
-            "drive %s is empty, because %s %s on this host"
-                .formatted(medium.drive(), medium.name(), fault.get()));
+    AdaptedDefinition run = asItRan(kept.archive(), defined);
+    List<Medium> media = run.xml().media(POOLS_BESIDE);
+    for (Medium medium : media) {
+      if (edited.filter(it -> it.hasEmpty(medium.drive())).isPresent()
+          && defined.filter(it -> !it.hasEmpty(medium.drive())).isPresent()) {
+        run = run.ejecting(medium, "was ejected by hand");
       }
     }
 
-    // The next "virsh start" would fail with a medium that is missing.
+    DiskIdentities here = new DiskIdentities(leases);
+    Domain ran = interpret(run.xml());
+    List<DiskIdentity> had = kept.record().guest().identities();
+    Map<String, Optional<Fault>> faults = new HashMap<>();
+    run =
+        run.withoutFaultyMedia(
+            medium ->
+                faults.computeIfAbsent(
+                    medium.name(), it -> here.faultOfMedium(it, ran, had, isSameHost, probe)));
+
+    // The persistent definition keeps a CD that may come back. It loses a path that leads to
+    // another medium here, because the next start would give the guest that medium.
     for (Medium medium : defined.map(it -> it.media(POOLS_BESIDE)).orElse(List.of())) {
-      if (here.faultOfMedium(record, medium.name(), isSameHost).isPresent()) {
+      if (Optional.of(Fault.OTHER_MEDIUM).equals(faults.get(medium.name()))) {
         defined = defined.map(it -> it.ejecting(medium.drive()));
         persistent = defined.map(DomainXml::text);
       }
     }
 
-    Domain domain = interpret(xml.text());
+    boolean ejects = !run.xml().media(POOLS_BESIDE).equals(media);
+    Domain domain = ejects ? interpret(run.xml()) : ran;
     Optional<String> refusal =
-        new SymbolicLinks(leases)
-            .refusal(domain, record.guest().paths())
-            .or(() -> here.refusal(record, domain, isSameHost))
-            .or(() -> isSameHost ? Optional.empty() : FirmwareState.conflict(domain));
-    return new StartPlan(xml.text(), domain, persistent, List.copyOf(leftOut), ejects, refusal);
+        refusal(kept.record(), domain, isSameHost, leases, here).or(run::bootRefusal);
+    return new StartPlan(run, domain, persistent, ejects, refusal);
+  }
+
+  /**
+   * Plans only the checks for a guest of this host that starts by its persistent definition. The
+   * CDs of its last run do not matter to such a start, so they are not touched.
+   */
+  static StartPlan withoutMedia(GuestStore.RecordWithArchive kept, Path leases) throws IOException {
+    DomainXml xml = asItRan(kept.archive(), Optional.empty()).xml();
+    for (Medium medium : xml.media(POOLS_BESIDE)) {
+      xml = xml.ejecting(medium.drive());
+    }
+    Domain domain = interpret(xml);
+    Optional<String> refusal =
+        refusal(kept.record(), domain, true, leases, new DiskIdentities(leases));
+    return new StartPlan(new AdaptedDefinition(xml), domain, Optional.empty(), false, refusal);
+  }
+
+  private static AdaptedDefinition asItRan(GuestArchive archive, Optional<DomainXml> defined)
+      throws IOException {
+    DomainXml ran = running(archive).withoutAllocations().withoutImpliedParts();
+    DomainXml xml = defined.map(ran::withCpuModelOf).orElse(ran);
+    byte[] untrusted = archive.xml(GuestArchive.LEFT_OUT).orElse(new byte[0]);
+    AdaptedDefinition run =
+        new AdaptedDefinition(
+            xml, new String(untrusted, StandardCharsets.UTF_8).lines().toList(), Optional.empty());
+    return defined
+        .filter(xml::isFirstBootOf)
+        .map(
+            it ->
+                run.changedTo(
+                    xml.bootingLike(it),
+                    "the settings for the first boot of its installation were left out"))
+        .orElse(run);
+  }
+
+  private static Optional<String> refusal(
+      GuestRecord record, Domain domain, boolean isSameHost, Path leases, DiskIdentities here)
+      throws IOException {
+    return new SymbolicLinks(leases)
+        .refusal(domain, record.guest().paths())
+        .or(() -> here.refusal(record, domain, isSameHost))
+        .or(() -> isSameHost ? Optional.empty() : FirmwareState.conflict(domain));
+  }
+
+  /** The text for {@code virsh create}. */
+  String xml() {
+    return run.xml().text();
   }
 
   /**
@@ -137,9 +163,10 @@ public record StartPlan(
         .orElseThrow(StartPlan::damaged);
   }
 
-  private static Domain interpret(String xml) throws IOException {
+  /** Says what a definition means on this host. */
+  static Domain interpret(DomainXml xml) throws IOException {
     return POOLS_BESIDE.stream()
-        .flatMap(guests -> Domain.parse(xml, guests).stream())
+        .flatMap(guests -> xml.interpret(guests).stream())
         .min(Comparator.comparingInt(domain -> domain.unresolvedVolumes().size()))
         .orElseThrow(StartPlan::damaged);
   }

@@ -15,6 +15,7 @@ import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.libvirt.client.Capabilities;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.domain.DomainCapabilities;
+import dev.leasehold.libvirt.domain.DomainXml;
 import dev.leasehold.libvirt.domain.HostNeeds.Emulation;
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.testkit.Waiting;
@@ -115,10 +116,10 @@ class StartCheckTest implements Capabilities {
     return new StartCheck(
         WEB,
         new StartPlan(
-            xml,
+            new AdaptedDefinition(
+                DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8)).orElseThrow()),
             GuestFiles.parse(xml.getBytes(StandardCharsets.UTF_8)).orElseThrow(),
             Optional.empty(),
-            List.of(),
             false,
             Optional.empty()));
   }

@@ -13,6 +13,7 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -57,14 +58,19 @@ class StartPlanTest {
   }
 
   private StartPlan plan() throws IOException {
-    return StartPlan.of(kept, false, top);
+    return plan(kept, Optional.empty());
+  }
+
+  private StartPlan plan(GuestStore.RecordWithArchive guest, Optional<DomainXml> edited)
+      throws IOException {
+    return StartPlan.of(guest, false, top, edited, new MediaProbe(Duration.ofMinutes(5)));
   }
 
   @Test
   void aGuestWhoseFilesAreHereStartsAsItRan() throws IOException {
     Files.writeString(disk, "newer data");
     assertThat(plan().refusal()).isEmpty();
-    assertThat(plan().leftOut()).isEmpty();
+    assertThat(plan().run().leftOut()).isEmpty();
     assertThat(plan().persistent()).contains(xml);
   }
 
@@ -88,17 +94,37 @@ class StartPlanTest {
     Files.copy(Files.move(iso, top.resolve("real")), iso);
     assertThat(plan().xml()).contains("seed.iso");
     Files.writeString(iso, "dns");
-    assertThat(plan().leftOut()).singleElement().asString().contains("is another medium");
+    assertThat(plan().run().leftOut()).singleElement().asString().contains("is another medium");
+    assertThat(plan().persistent().orElseThrow()).doesNotContain("seed.iso");
     Files.delete(iso);
-    assertThat(plan().leftOut())
+    assertThat(plan().run().leftOut())
         .containsExactly("drive sda is empty, because " + iso + " is missing on this host");
     assertThat(plan().refusal()).isEmpty();
     assertThat(plan().xml()).contains("'sda'").doesNotContain("seed.iso");
-    assertThat(plan().persistent().orElseThrow()).doesNotContain("seed.iso");
+    assertThat(plan().ejects()).isTrue();
+    assertThat(plan().persistent()).as("the missing CD may come back").contains(xml);
+  }
+
+  @Test
+  void aGuestThatBootsOnlyFromItsCdIsRefusedWithoutIt() throws IOException {
+    GuestStore.RecordWithArchive live =
+        recordedAs(xml.replace("<devices>", "<os><boot dev='cdrom'/></os><devices>"));
+    assertThat(plan(live, Optional.empty()).refusal()).isEmpty();
+    Files.delete(iso);
+    assertThat(plan(live, Optional.empty()).refusal().orElseThrow()).contains(iso.toString());
+    assertThat(StartPlan.withoutMedia(live, top).refusal()).isEmpty();
+    Files.delete(disk);
+    assertThat(StartPlan.withoutMedia(live, top).refusal().orElseThrow()).contains(disk.toString());
   }
 
   private List<String> definitionsWith(String device) throws IOException {
-    byte[] bytes = xml.replace("</devices>", device + "</devices>").getBytes(UTF_8);
+    StartPlan plan =
+        plan(recordedAs(xml.replace("</devices>", device + "</devices>")), Optional.empty());
+    return List.of(plan.xml(), plan.persistent().orElseThrow());
+  }
+
+  private GuestStore.RecordWithArchive recordedAs(String definition) throws IOException {
+    byte[] bytes = definition.getBytes(UTF_8);
     GuestArchive archive =
         GuestArchive.of(
             Map.of(
@@ -106,9 +132,7 @@ class StartPlanTest {
                 new ByteArrayInputStream(bytes),
                 GuestArchive.DEFINED,
                 new ByteArrayInputStream(bytes)));
-    StartPlan plan =
-        StartPlan.of(new GuestStore.RecordWithArchive(kept.record(), archive), false, top);
-    return List.of(plan.xml(), plan.persistent().orElseThrow());
+    return new GuestStore.RecordWithArchive(kept.record(), archive);
   }
 
   @Test
@@ -133,8 +157,7 @@ class StartPlanTest {
   @Test
   void aCdThatWasEjectedByHandStaysOut() throws IOException {
     Optional<DomainXml> same = DomainXml.parse(xml.getBytes(UTF_8));
-    assertThat(StartPlan.of(kept, false, top, same).xml()).contains("seed.iso");
-    assertThat(StartPlan.of(kept, false, top, same.map(it -> it.ejecting("sda"))).xml())
-        .doesNotContain("seed.iso");
+    assertThat(plan(kept, same).xml()).contains("seed.iso");
+    assertThat(plan(kept, same.map(it -> it.ejecting("sda"))).xml()).doesNotContain("seed.iso");
   }
 }

@@ -118,6 +118,20 @@ public interface Libvirt extends Capabilities {
    */
   void start(UUID guest, boolean discardsMemory, BooleanSupplier isGivenUp) throws LibvirtException;
 
+  /** Returns the definition in the saved memory of a persistent guest, with its passwords. */
+  String savedXml(UUID guest) throws LibvirtException;
+
+  /**
+   * Starts a guest with saved memory, by another definition than the saved one. The file stays as
+   * it is.
+   *
+   * @param isGivenUp see {@link #create}
+   */
+  void restore(Path memory, String xml, BooleanSupplier isGivenUp) throws LibvirtException;
+
+  /** Removes the saved memory of a persistent guest, if it has any. */
+  void discardMemory(UUID guest) throws LibvirtException;
+
   /** Stops the CPUs of a guest. */
   void suspend(UUID guest) throws LibvirtException;
 

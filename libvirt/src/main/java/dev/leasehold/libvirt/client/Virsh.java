@@ -443,6 +443,21 @@ public final class Virsh implements Libvirt {
   }
 
   @Override
+  public String savedXml(UUID guest) throws LibvirtException {
+    return ask("", List.of("managedsave-dumpxml", "--security-info", guest.toString()));
+  }
+
+  @Override
+  public void restore(Path memory, String xml, BooleanSupplier isGivenUp) throws LibvirtException {
+    run(List.of("restore", memory.toString(), "--xml", INPUT), xml, new Output(), START, isGivenUp);
+  }
+
+  @Override
+  public void discardMemory(UUID guest) throws LibvirtException {
+    call("managedsave-remove", guest.toString());
+  }
+
+  @Override
   public void suspend(UUID guest) throws LibvirtException {
     call("suspend", guest.toString());
   }

@@ -10,6 +10,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -36,6 +37,8 @@ public final class DomainXml {
 
   /** The formats of images whose header cannot name a backing file. */
   private static final Set<String> FLAT = Set.of("raw", "iso", "fat");
+
+  private static final String AUTOMATIC_PORT = "-1";
 
   private final XmlElement root;
 
@@ -206,11 +209,39 @@ public final class DomainXml {
       plain = plain.withoutAttributes("port", "tlsPort");
     }
     if (device.attribute("websocketGenerated").equals("yes")) {
-      Map<String, String> attributes = new LinkedHashMap<>(plain.attributes());
-      attributes.put("websocket", "-1");
-      plain = new XmlElement(plain.name(), attributes, plain.text(), plain.children());
+      plain = plain.withAttribute("websocket", AUTOMATIC_PORT);
     }
     return plain.withoutAttributes("websocketGenerated");
+  }
+
+  /** The TCP ports of the displays that libvirt is not free to choose. */
+  public List<Long> fixedPorts() {
+    return root.all("devices", "graphics")
+        .flatMap(display -> fixedPortKeys(display).map(display::attribute))
+        .map(Long::valueOf)
+        .toList();
+  }
+
+  /** The names of the attributes that give a display a fixed port. */
+  static Stream<String> fixedPortKeys(XmlElement display) {
+    return Stream.of("port", "tlsPort", "websocket")
+        .filter(key -> key.equals("websocket") || !display.attribute("autoport").equals("yes"))
+        .filter(key -> display.attribute(key).matches("[1-9][0-9]{0,4}"));
+  }
+
+  /**
+   * Lets libvirt choose a port in place of a fixed one. This does not set {@code autoport}, which
+   * would also open an unencrypted port on a SPICE display that has only a TLS port.
+   */
+  public DomainXml withAutomaticPortFor(long port) {
+    UnaryOperator<XmlElement> change =
+        display ->
+            fixedPortKeys(display)
+                .filter(key -> display.attribute(key).equals(Long.toString(port)))
+                .findFirst()
+                .map(key -> display.withAttribute(key, AUTOMATIC_PORT))
+                .orElse(display);
+    return new DomainXml(root.changing("devices", it -> it.changing("graphics", change)));
   }
 
   /**
@@ -440,15 +471,50 @@ public final class DomainXml {
 
   /** Whether the definition has this drive, with no medium in it. */
   public boolean hasEmpty(String drive) {
+    return root.all("devices", "disk").anyMatch(it -> drive(it).equals(drive) && isEmpty(it));
+  }
+
+  private static boolean isEmpty(XmlElement disk) {
+    return disk.all("source")
+        .noneMatch(
+            source ->
+                Stream.of("file", "dev", "dir", "volume", "protocol")
+                    .anyMatch(key -> !source.attribute(key).isEmpty()));
+  }
+
+  /**
+   * Whether the boot order has nothing but empty drives. The answer is no for a guest with UEFI,
+   * whose variables may name further devices.
+   */
+  public boolean hasNothingToBoot() {
+    if (root.has("os", "kernel")
+        || root.has("os", "loader")
+        || root.all("os").anyMatch(it -> it.attribute("firmware").equals("efi"))) {
+      return false;
+    }
+    List<XmlElement> ordered =
+        root.all("devices")
+            .flatMap(it -> it.children().stream())
+            .filter(it -> it.has("boot"))
+            .toList();
+    if (!ordered.isEmpty()) {
+      return ordered.stream().allMatch(it -> it.name().equals("disk") && isEmpty(it));
+    }
+    return root.has("os", "boot")
+        && root.all("os", "boot")
+            .allMatch(
+                boot ->
+                    switch (boot.attribute("dev")) {
+                      case "cdrom" -> areAllEmpty("cdrom");
+                      case "fd" -> areAllEmpty("floppy");
+                      default -> false;
+                    });
+  }
+
+  private boolean areAllEmpty(String device) {
     return root.all("devices", "disk")
-        .filter(disk -> drive(disk).equals(drive))
-        .anyMatch(
-            disk ->
-                disk.all("source")
-                    .noneMatch(
-                        source ->
-                            Stream.of("file", "dev", "dir", "volume", "protocol")
-                                .anyMatch(key -> !source.attribute(key).isEmpty())));
+        .filter(it -> it.attribute("device").equals(device))
+        .allMatch(DomainXml::isEmpty);
   }
 
   /** Takes the medium out of a drive. */

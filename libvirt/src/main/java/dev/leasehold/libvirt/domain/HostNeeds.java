@@ -192,8 +192,7 @@ public record HostNeeds(
   }
 
   private static Stream<String> fixedPorts(XmlElement display) {
-    return Stream.of(display.attribute("port"), display.attribute("tlsPort"))
-        .filter(port -> !display.attribute("autoport").equals("yes") && number(port) > 0);
+    return DomainXml.fixedPortKeys(display).map(display::attribute);
   }
 
   /** The highest number in sets such as {@code 0-7,^3}. */

@@ -150,6 +150,13 @@ record XmlElement(
             other.children.stream().filter(it -> names.contains(it.name))));
   }
 
+  /** This element with another value of one attribute. */
+  XmlElement withAttribute(String key, String value) {
+    Map<String, String> changed = new LinkedHashMap<>(attributes);
+    changed.put(key, value);
+    return new XmlElement(name, changed, text, children);
+  }
+
   /** This element without some attributes. */
   XmlElement withoutAttributes(String... keys) {
     Map<String, String> rest = new LinkedHashMap<>(attributes);

@@ -724,12 +724,13 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   }
 
   @Override
-  public void autostart(UUID guest, String name) throws LibvirtException {
+  public List<String> autostart(UUID guest, String name) throws LibvirtException {
     startForDaemon(host.files().defined(guest).orElseThrow().definition(), Vm.Start.BY_HAND);
+    return List.of();
   }
 
   @Override
-  public void startAfterOutage(String name, String images) throws LibvirtException {
+  public List<String> startAfterOutage(String name, String images) throws LibvirtException {
     SimDefinition definition =
         host.files().allDefined().stream()
             .map(HostFiles.Defined::definition)
@@ -737,6 +738,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
             .findFirst()
             .orElseThrow();
     startForDaemon(definition, Vm.Start.RESTART);
+    return List.of();
   }
 
   @Override

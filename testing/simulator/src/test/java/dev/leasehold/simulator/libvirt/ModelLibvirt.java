@@ -352,6 +352,21 @@ final class ModelLibvirt implements Libvirt {
     return "<domain><name>%s</name><uuid>%s</uuid></domain>".formatted(NAME, GUEST);
   }
 
+  @Override
+  public String savedXml(UUID guest) throws LibvirtException {
+    throw LibvirtException.refused("domain does not have managed save image");
+  }
+
+  @Override
+  public void restore(Path memory, String xml, BooleanSupplier isGivenUp) throws LibvirtException {
+    throw LibvirtException.refused("Failed to open file " + memory);
+  }
+
+  @Override
+  public void discardMemory(UUID guest) throws LibvirtException {
+    ping();
+  }
+
   private void require(boolean condition, String refusal) throws LibvirtException {
     ping();
     if (!condition) {
