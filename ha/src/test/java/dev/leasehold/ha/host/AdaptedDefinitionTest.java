@@ -67,7 +67,7 @@ class AdaptedDefinitionTest {
             .withFreePorts(Set.of(5900L, 5901L, 5902L, 5701L)::contains);
 
     assertThat(adapted.xml().text())
-        .contains("port='-1' autoport='no' websocket='5700'")
+        .contains("type='vnc' autoport='yes' websocket='5700'")
         .contains("port='5902' autoport='yes' websocket='-1'")
         .contains("type='spice' tlsPort='-1' autoport='no'");
     assertThat(adapted.leftOut()).hasSize(3);

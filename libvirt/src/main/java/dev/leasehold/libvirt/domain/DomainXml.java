@@ -229,19 +229,26 @@ public final class DomainXml {
         .filter(key -> display.attribute(key).matches("[1-9][0-9]{0,4}"));
   }
 
-  /**
-   * Lets libvirt choose a port in place of a fixed one. This does not set {@code autoport}, which
-   * would also open an unencrypted port on a SPICE display that has only a TLS port.
-   */
+  /** Lets libvirt choose a port in place of a fixed one. */
   public DomainXml withAutomaticPortFor(long port) {
     UnaryOperator<XmlElement> change =
         display ->
             fixedPortKeys(display)
                 .filter(key -> display.attribute(key).equals(Long.toString(port)))
                 .findFirst()
-                .map(key -> display.withAttribute(key, AUTOMATIC_PORT))
+                .map(key -> withAutomaticPort(display, key))
                 .orElse(display);
     return new DomainXml(root.changing("devices", it -> it.changing("graphics", change)));
+  }
+
+  /**
+   * libvirt refuses the VNC port -1 beside {@code autoport='no'}. A SPICE display does not get
+   * {@code autoport}, which would open an unencrypted port if it has only a TLS port.
+   */
+  private static XmlElement withAutomaticPort(XmlElement display, String key) {
+    return key.equals("port") && !display.attribute("type").equals("spice")
+        ? display.withoutAttributes(key).withAttribute("autoport", "yes")
+        : display.withAttribute(key, AUTOMATIC_PORT);
   }
 
   /**

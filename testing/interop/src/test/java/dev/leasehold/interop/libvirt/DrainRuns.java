@@ -460,17 +460,21 @@ class DrainRuns {
   void guestsWaitForTheRebootOfTheirHostAndStartElsewhereIfItStaysAway() throws Exception {
     play(
         lab -> {
-          guest(lab, "web");
+          lab.sh("a", "truncate -s 1M " + LOCAL_ISO);
+          start(lab, "web", cd(""));
           guest(lab, "off");
-          virsh(lab, "a", "start web; start off");
+          virsh(lab, "a", "start off");
           await("off is recorded", () -> lab.leasehold("b", "guests", "off").code() == 0);
           lab.destroy("a", "off");
           await(
               "its end is recorded",
               () -> lab.leasehold("b", "guests", "off").output().contains("stopped"));
 
+          // From here on, each start of web is made without the CD that its definition names.
+          lab.sh("a", "rm " + LOCAL_ISO);
           reboot(lab, "suspend");
           awaitState(lab, "a", "running (restored)");
+          await("the event names the CD", () -> lab.log("a").contains(LOCAL_ISO + " is missing"));
           assertThat(running(lab, "a")).containsExactly("web");
 
           shutDown(lab, "suspend");
@@ -503,6 +507,8 @@ class DrainRuns {
           reboot(lab, "shutdown");
           awaitState(lab, "a", "running (booted)");
           assertThat(virsh(lab, "a", "desc web --live")).contains("pending-change");
+          assertThat(virsh(lab, "a", "domblklist web")).doesNotContain(LOCAL_ISO);
+          assertThat(virsh(lab, "a", "domblklist web --inactive")).contains(LOCAL_ISO);
         });
   }
 

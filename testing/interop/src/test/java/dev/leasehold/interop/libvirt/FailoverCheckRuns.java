@@ -34,7 +34,7 @@ class FailoverCheckRuns {
       grace_period = 20
       """;
 
-  /** The guests that cannot fail over, each with what the check says of it. */
+  /** The guests whose failover the check does not promise, each with what it says of them. */
   private static final Map<String, String> STRANDED =
       Map.of(
           "big2", "it needs ",
@@ -199,24 +199,26 @@ class FailoverCheckRuns {
   }
 
   private static void cutThePower(LibvirtLab lab) {
+    // The check has doubted two guests that start all the same.
+    List<String> lucky = List.of("hooked", "viewed");
+    List<String> down = STRANDED.keySet().stream().filter(it -> !lucky.contains(it)).toList();
     lab.run("cut", "a").succeeded();
     eventually(
         "each guest has been started, or has been reported as down",
         LONG.multipliedBy(2),
         () -> {
           String log = lab.log("b");
-          return log.split("event=guest_down", -1).length > STRANDED.size()
-              && log.split("event=guest_restarted", -1).length > PROMISED.size() + 1;
+          return log.split("event=guest_down", -1).length > down.size()
+              && log.split("event=guest_restarted", -1).length > PROMISED.size() + lucky.size();
         });
     assertThat(lab.virsh("b", "list", "--name", "--state-running").output().strip().lines())
-        .contains("hooked")
-        .filteredOn(guest -> !List.of("db2", "hooked").contains(guest))
+        .containsAll(lucky)
+        .filteredOn(guest -> !guest.equals("db2") && !lucky.contains(guest))
         .containsExactlyInAnyOrderElementsOf(PROMISED);
     assertThat(lab.log("b").lines())
         .as("the alarm has libvirt's words")
         .filteredOn(line -> line.contains("guest bridged: failing over -> failed"))
         .anyMatch(line -> line.contains("br7") && line.contains("No such device"));
-    await(
-        lab, "b", "status --no-wait", said -> STRANDED.keySet().stream().allMatch(said::contains));
+    await(lab, "b", "status --no-wait", said -> down.stream().allMatch(said::contains));
   }
 }

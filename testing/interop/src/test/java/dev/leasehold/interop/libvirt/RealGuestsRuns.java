@@ -74,7 +74,8 @@ class RealGuestsRuns {
       assertThat(lab.sh("b", "virsh dumpxml cloud"))
           .contains("<on_reboot>restart")
           .doesNotContain("cloudinit.iso");
-      lab.sh("b", "virsh destroy setup; virsh start setup");
+      assertThat(lab.sh("b", "virsh dumpxml setup")).doesNotContain(LOCAL_ISO);
+      assertThat(lab.sh("b", "virsh dumpxml setup --inactive")).contains(LOCAL_ISO);
       secretsAreUnsealed();
       aCdIsEjectedByHand();
       theOldLocalFileIsNotBooted();
