@@ -734,7 +734,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   }
 
   @Override
-  public void autostart(UUID guest, String name) throws LibvirtException {
+  public List<String> autostart(UUID guest, String name) throws LibvirtException {
     Vm vm = world.guest(guest);
     boolean isRequested = world.commands().isOpen(Request.Kind.START, vm, host);
     if (isRequested) {
@@ -747,10 +747,11 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
         vm.commandEnds();
       }
     }
+    return List.of();
   }
 
   @Override
-  public void startAfterOutage(String name, String images) throws LibvirtException {
+  public List<String> startAfterOutage(String name, String images) throws LibvirtException {
     SimDefinition definition =
         host.files().allDefined().stream()
             .map(HostFiles.Defined::definition)
@@ -758,6 +759,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
             .findFirst()
             .orElseThrow();
     startForDaemon(definition, Vm.Start.RESTART);
+    return List.of();
   }
 
   @Override
