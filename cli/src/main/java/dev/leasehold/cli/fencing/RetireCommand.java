@@ -266,9 +266,9 @@ public final class RetireCommand extends Subcommand {
       throw new Failure(
           ExitCode.NO,
           ("host %s is not retired, because it is the last host of these guests:%s%n\"leasehold"
-               + " status\" says what a failover waits for. To bring any other guest here:"
-               + " leasehold migrate GUEST. To leave these guests down, run \"leasehold stop"
-               + " GUEST\" for each that is not stopped, and then: leasehold retire %s --force")
+                  + " status\" says what a failover waits for. To bring any other guest here:"
+                  + " leasehold migrate GUEST. To leave these guests down, run \"leasehold stop"
+                  + " GUEST\" for each that is not stopped, and then: leasehold retire %s --force")
               .formatted(host, list, ShellWord.of(name)));
     }
   }

@@ -24,6 +24,7 @@ import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.run.local.RunRecord.Phase;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -59,6 +60,9 @@ final class Move extends Operation {
 
   /** A move that makes no progress for this long lets the next move begin. */
   private static final Duration STALLED = Duration.ofMinutes(1);
+
+  /** The same for a migration, whose percentage stands still while QEMU copies changed memory. */
+  private static final Duration MIGRATION_STALLED = Duration.ofMinutes(3);
 
   /** How long libvirt has to begin a migration, and to clean up after one. */
   private static final Duration LIBVIRT_STEP = Duration.ofMinutes(1);
@@ -201,8 +205,14 @@ final class Move extends Operation {
     return wantsTurn;
   }
 
+  /** Whether this move has done nothing yet but wait for its turn. */
+  boolean isQueued() {
+    return progressedAt.isEmpty();
+  }
+
   boolean keepsTurn() {
-    return phase() != Phase.ENDED && progressedAt.filter(at -> !isOver(at, STALLED)).isPresent();
+    Duration limit = phase() == Phase.MIGRATING ? MIGRATION_STALLED : STALLED;
+    return phase() != Phase.ENDED && progressedAt.filter(at -> !isOver(at, limit)).isPresent();
   }
 
   private void noteProgress() {
@@ -228,7 +238,7 @@ final class Move extends Operation {
     return Code.DIED_ON_ARRIVAL.of(name(), route.orElseThrow().host());
   }
 
-  /** Whether a record says that the guest has ended or was restarted after it had left. */
+  /** Whether a record says that the guest has ended, halted or restarted after it had left. */
   private boolean showsDeath(GuestRecord record) {
     End end = record.run().end();
     return !isOfThisRun(record)
@@ -236,6 +246,7 @@ final class Move extends Operation {
         && (end == End.CRASHED
             || end == End.UNKNOWN
             || record.run().isArrival()
+            || (record.run().halt().isPresent() && !route.orElseThrow().wasPaused())
             || !route.orElseThrow().restarts().containsAll(record.restartTimes()));
   }
 
@@ -270,7 +281,8 @@ final class Move extends Operation {
     while (!job.isCancelled()) {
       boolean isBusy =
           process().filter(it -> it.isStarting() || it.migrates()).isPresent()
-              || job.desk().before(this).findAny().isPresent();
+              || job.desk().before(this).findAny().isPresent()
+              || job.desk().unfinished().anyMatch(it -> it instanceof Stop && it.uuid.equals(uuid));
       wantsTurn = !isBusy;
       if (!isBusy && job.desk().takeTurn(this)) {
         noteProgress();

@@ -11,6 +11,7 @@ import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ha.record.RequestOutcome.Code;
 import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.run.local.RunRecord.Phase;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.Set;
@@ -234,7 +235,9 @@ final class Start extends Operation {
     }
     gate.setStartRequested(true);
     try {
-      ports.starts().autostart(uuid, defined.get().name());
+      for (String lacking : ports.starts().autostart(uuid, defined.get().name())) {
+        job.add(Code.NOTICE.of("guest %s: %s".formatted(name(), lacking)));
+      }
       return Optional.empty();
     } catch (IOException e) {
       return Optional.of(gate.takeRefusal().orElse(Starter.messageOf(e)));

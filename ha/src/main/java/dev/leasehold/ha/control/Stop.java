@@ -12,6 +12,7 @@ import dev.leasehold.ha.record.RunId;
 import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.run.local.RunRecord.Phase;
 import java.io.IOException;
 import java.util.Optional;
 
@@ -52,7 +53,9 @@ final class Stop extends Operation {
       if (job.isCancelled()) {
         return Optional.of(Code.NOT_STOPPED.of(name, "the request was cancelled"));
       }
-      if (job.desk().before(this).anyMatch(it -> !(it instanceof Stop))) {
+      if (job.desk()
+          .before(this)
+          .anyMatch(it -> !(it instanceof Stop || (it instanceof Move move && move.isQueued())))) {
         return Optional.of(Code.BUSY.of(name));
       }
       Optional<GuestProcess> process = job.desk().processOf(uuid);

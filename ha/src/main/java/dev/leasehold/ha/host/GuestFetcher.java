@@ -22,14 +22,21 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /**
  * Moves the definition of a stopped guest to this host, even from a dead host. The methods block on
  * storage and on libvirt.
  *
+ * @param libvirtOf connects to the libvirt of another host
  * @param state this host's state directory
  */
-record GuestFetcher(LeaseholdConfig config, Libvirt libvirt, Path state, GuestRecords store) {
+record GuestFetcher(
+    LeaseholdConfig config,
+    Function<String, Virsh> libvirtOf,
+    Libvirt libvirt,
+    Path state,
+    GuestRecords store) {
   /** See {@link GuestMoves#obstacleToFetch}. Changes nothing. */
   Optional<String> obstacle(RecordWithArchive kept, boolean isItsHostAlive) throws IOException {
     GuestRecord record = kept.record();
@@ -49,7 +56,7 @@ record GuestFetcher(LeaseholdConfig config, Libvirt libvirt, Path state, GuestRe
   private Optional<String> leftBehind(RecordWithArchive kept) throws IOException {
     GuestRecord record = kept.record();
     List<String> recorded = kept.archive().snapshots().names();
-    Virsh there = Virsh.at(config.maintenance().uriOf(record.run().host()));
+    Virsh there = libvirtOf.apply(record.run().host());
     try {
       if (there.hasSavedMemory(record.uuid())) {
         return Optional.of("it has saved memory there; start it there, and then migrate it");
@@ -104,9 +111,7 @@ record GuestFetcher(LeaseholdConfig config, Libvirt libvirt, Path state, GuestRe
     here.listSnapshots(kept).ifPresent(notice);
     if (isItsHostAlive) {
       // Without the checkpoints, the next backup is a full one at worst.
-      var _ =
-          here.copyCheckpoints(
-              record.uuid(), Virsh.at(config.maintenance().uriOf(record.run().host())));
+      var _ = here.copyCheckpoints(record.uuid(), libvirtOf.apply(record.run().host()));
     }
     return DefinitionFiles.read(record.uuid(), name)
         .orElseThrow(() -> new IOException("libvirt has not written " + GuestFiles.defined(name)));

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.host;
 
+import dev.leasehold.cluster.config.ConfException;
+import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.MaintenanceSettings;
@@ -51,7 +53,7 @@ public final class LibvirtMoves implements GuestMoves {
   private final Optional<GuestStore> store;
   private final Clock clock;
   private final Consumer<String> log;
-  private final HostConnections connections;
+  private final String hostName;
 
   /** Its processes are not bound to the daemon, whose end would cut a migration off. */
   private final Virsh here;
@@ -81,7 +83,7 @@ public final class LibvirtMoves implements GuestMoves {
     this.store = store;
     this.clock = clock;
     this.log = log;
-    this.connections = new HostConnections(config.maintenance(), host);
+    this.hostName = host;
     this.here = Virsh.at(config.libvirtUri());
     this.returns = new ReturnCheck(here, clock::bootNanos);
   }
@@ -96,8 +98,17 @@ public final class LibvirtMoves implements GuestMoves {
     return RecordDirectory.runtime(directory, MAX_RECORD_BYTES);
   }
 
+  /** Reads the settings anew, so that a mended {@code migrate_uri} counts for the next attempt. */
+  private MaintenanceSettings settings() {
+    try {
+      return ConfigFiles.readUsualWithoutOwner().withClusterSettings(state).config().maintenance();
+    } catch (ConfException e) {
+      return config.maintenance(); // The daemon reports the mistake, and the command refuses it.
+    }
+  }
+
   private Virsh at(String host) {
-    return Virsh.at(config.maintenance().uriOf(host));
+    return Virsh.at(settings().uriOf(host));
   }
 
   private static Optional<GuestFiles> process(Guest guest) {
@@ -145,22 +156,23 @@ public final class LibvirtMoves implements GuestMoves {
   @Override
   public List<Connection> connect(List<String> hosts, boolean triesWayBack) {
     returns = new ReturnCheck(here, clock::bootNanos);
-    return connections.attempt(hosts, triesWayBack).stream()
-        .map(
-            tried ->
-                new Connection(
-                    tried.host(),
-                    tried.outward().isEmpty(),
-                    tried
-                        .problems()
-                        .map(it -> Code.CONNECTION_FAILS.of(it.cause(), it.remedy()))
-                        .toList()))
-        .toList();
+    return new HostConnections(settings(), hostName)
+        .attempt(hosts, triesWayBack).stream()
+            .map(
+                tried ->
+                    new Connection(
+                        tried.host(),
+                        tried.outward().isEmpty(),
+                        tried
+                            .problems()
+                            .map(it -> Code.CONNECTION_FAILS.of(it.cause(), it.remedy()))
+                            .toList()))
+            .toList();
   }
 
   @Override
   public Optional<String> obstacleToReturn(UUID guest, String host) {
-    return returns.obstacle(guest, config.maintenance().uriOf(host));
+    return returns.obstacle(guest, settings().uriOf(host));
   }
 
   @Override
@@ -227,7 +239,7 @@ public final class LibvirtMoves implements GuestMoves {
     return () -> {
       String file = "migrating-" + uuid;
       recordsIn(directory).replace(file, running.getBytes(StandardCharsets.UTF_8));
-      MaintenanceSettings settings = config.maintenance();
+      MaintenanceSettings settings = settings();
       return new Watched(
           guest,
           images,
@@ -399,7 +411,7 @@ public final class LibvirtMoves implements GuestMoves {
   }
 
   private GuestFetcher fetcher() {
-    return new GuestFetcher(config, here, state, store.orElseThrow());
+    return new GuestFetcher(config, this::at, here, state, store.orElseThrow());
   }
 
   @Override

@@ -78,7 +78,7 @@ public record RequestOutcome(Code code, List<String> details) {
         Severity.FAILURE, "guest %s has ended on %s while it moved; see \"leasehold why GUEST\""),
     DIED_ON_ARRIVAL(
         Severity.FAILURE,
-        "guest %s has DIED on %s after its move, so that host gets no further guest; see"
+        "guest %s has DIED or halted on %s after its move, so that host gets no further guest; see"
             + " \"leasehold why GUEST\""),
     ARRIVAL_UNCONFIRMED(
         Severity.FAILURE,

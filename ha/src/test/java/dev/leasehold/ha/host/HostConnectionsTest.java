@@ -4,8 +4,8 @@ package dev.leasehold.ha.host;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.MaintenanceSettings;
-import dev.leasehold.ha.host.HostConnections.Attempt;
 import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.ha.host.HostConnections.Attempt;
 import dev.leasehold.linux.SystemProgram;
 import java.io.IOException;
 import java.nio.file.Files;
