@@ -21,7 +21,7 @@ import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.StateDirectory;
-import dev.leasehold.ha.maintenance.HostConnections;
+import dev.leasehold.ha.host.HostConnections;
 import dev.leasehold.libvirt.check.ConfinementCheck;
 import dev.leasehold.libvirt.check.Doctor;
 import dev.leasehold.libvirt.check.HostEnvironment;

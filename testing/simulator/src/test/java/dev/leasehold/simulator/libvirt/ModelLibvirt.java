@@ -329,6 +329,11 @@ final class ModelLibvirt implements Libvirt {
   }
 
   @Override
+  public void destroy(UUID guest) {
+    throw new UnsupportedOperationException("the watch of guests destroys none");
+  }
+
+  @Override
   public void shutdown(UUID guest) throws LibvirtException {
     require(hasProcess, "domain is not running");
     powerOff();
