@@ -60,13 +60,13 @@ class EncryptedMigrationRuns {
         host.ok("cat /mnt/share/line >>/etc/leasehold/leasehold.conf");
         host.ok("systemctl restart leasehold");
       }
-      kvm2.until("leasehold migrate --dry-run web1 kvm1");
-      assertThat(revealsSecret("leasehold migrate web1 kvm1", kvm2, kvm1)).isFalse();
+      kvm1.until("leasehold migrate --dry-run web1 kvm1");
+      assertThat(revealsSecret("leasehold migrate web1 kvm1", kvm1, kvm1)).isFalse();
       kvm1.until("leasehold drain --dry-run kvm1");
       assertThat(revealsSecret("leasehold drain kvm1", kvm1, kvm2)).isFalse();
       kvm1.ok("leasehold drain kvm1 --end");
-      kvm2.until("leasehold home --dry-run web1");
-      assertThat(revealsSecret("leasehold home web1", kvm2, kvm1)).isFalse();
+      kvm1.until("leasehold home --dry-run web1");
+      assertThat(revealsSecret("leasehold home web1", kvm1, kvm1)).isFalse();
 
       String login = "virsh -c 'qemu+ssh://kvm1/system?command=leasehold-ssh' hostname";
       kvm2.ok(login);
@@ -102,9 +102,7 @@ class EncryptedMigrationRuns {
     typist.ok(command);
     assertThat(destination.ok("virsh domstate web1")).contains("running");
     // Packets are written in their order, so the recording is complete when it has this one.
-    typist.until(
-        "bash -c 'for h in kvm1 kvm2; do echo THE-END >/dev/udp/$h/9; done'; grep -q THE-END"
-            + " /run/packets");
+    typist.until("bash -c 'echo THE-END >/dev/udp/kvm2/9'; grep -q THE-END /run/packets");
     assertThat(typist.ok("systemctl stop record; cat /run/counts"))
         .contains("\n0 packets dropped by kernel");
     return typist.type("grep -q " + SECRET + " /run/packets").code() == 0;

@@ -26,7 +26,7 @@ import java.util.stream.Stream;
  */
 public final class HostConnections {
   /** The exit code by which ssh says that it had no connection, or has lost it. */
-  public static final int SSH_FAILED = 255;
+  private static final int SSH_FAILED = 255;
 
   private static final int LIMIT_SECONDS = 30;
 
@@ -187,6 +187,11 @@ public final class HostConnections {
       String host = ssh.get().group("host");
       String port = ssh.get().group("port");
       String login = (port == null ? "" : "-p " + port + " ") + userOf(ssh.get()) + "@" + host;
+      if (error.contains("unix_listener: cannot bind")) {
+        return "the daemon cannot write to /root, so set a ControlPath below /run in"
+                   + " /root/.ssh/config on "
+            + here;
+      }
       boolean isRefused =
           error.contains("Host key verification failed") || error.contains("Permission denied (");
       if (isRefused && settings.usesOurSsh()) {
@@ -255,7 +260,7 @@ public final class HostConnections {
   private boolean hasOwnAddressOrPorts(String host) {
     List<String> grep =
         List.of("grep", "-Eq", "^\\s*migration_(host|port_min)", "/etc/libvirt/qemu.conf");
-    int code = bySsh(host, grep).map(it -> run(LIMIT_SECONDS, it).code()).orElse(SSH_FAILED);
+    int code = bySsh("ssh", host, grep).map(it -> run(LIMIT_SECONDS, it).code()).orElse(SSH_FAILED);
     return code == 0 || (code != 1 && run(LIMIT_SECONDS, grep).code() == 0);
   }
 
@@ -263,10 +268,6 @@ public final class HostConnections {
    * Returns the command line that runs a command on another host without asking any question; empty
    * if {@code migrate_uri} does not use ssh.
    */
-  public Optional<List<String>> bySsh(String host, List<String> command) {
-    return bySsh("ssh", host, command);
-  }
-
   private Optional<List<String>> bySsh(String ssh, String host, List<String> command) {
     return sshUri(host)
         .map(

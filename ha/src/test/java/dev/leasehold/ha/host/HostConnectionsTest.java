@@ -46,6 +46,7 @@ class HostConnectionsTest {
     "Permission denied (publickey)., ssh -p 2222 root@kvm2-m true",
     "IDENTIFICATION HAS CHANGED! Host key verification failed., ssh-keygen -R '[kvm2-m]:2222'",
     "ssh: Could not resolve hostname kvm2-m, echo ADDRESS kvm2-m >>/etc/hosts",
+    "unix_listener: cannot bind to path /root/.ssh/cm, ControlPath below /run",
     "Connection refused, virsh -c qemu+ssh://kvm2-m:2222/system hostname"
   })
   void eachFaultHasItsRemedy(String error, String command) throws IOException {
