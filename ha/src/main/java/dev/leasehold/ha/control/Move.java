@@ -24,7 +24,6 @@ import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.run.local.RunRecord.Phase;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

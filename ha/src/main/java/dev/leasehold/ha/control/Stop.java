@@ -12,7 +12,6 @@ import dev.leasehold.ha.record.RunId;
 import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.run.local.RunRecord.Phase;
 import java.io.IOException;
 import java.util.Optional;
 
