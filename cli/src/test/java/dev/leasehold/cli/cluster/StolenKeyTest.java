@@ -44,8 +44,7 @@ class StolenKeyTest {
     kvm2 = SampleGuests.store(home, "kvm2");
     kvm1.keep(WEB, GuestArchive.EMPTY);
     kvm1.keep(DB, GuestArchive.EMPTY);
-    Policy.HandOver move = new Policy.HandOver("m1", 42, NOW, "kvm2", NOW.plusSeconds(60));
-    kvm1.change(WEB.uuid().toString(), _ -> HA_OFF.withHandOver(Optional.of(move)));
+    kvm1.change(WEB.uuid().toString(), _ -> HA_OFF);
     kvm1.change(DB.uuid().toString(), it -> it.withHa(Optional.of(true)));
     kvm1.change("m1", _ -> MAINTENANCE);
     assertThat(kvm2.policies()).hasSize(3);
