@@ -31,7 +31,6 @@ import dev.leasehold.libvirt.domain.DomainXml;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.domain.SnapshotList;
 import dev.leasehold.libvirt.leases.Guest;
-import dev.leasehold.linux.ffi.ConnectionCalls.Connection;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
