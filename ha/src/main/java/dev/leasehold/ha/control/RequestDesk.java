@@ -182,7 +182,7 @@ final class RequestDesk {
     if (mayHaveNews) {
       takeNew();
     }
-    for (Job job : jobs) {
+    for (Job job : List.copyOf(jobs)) {
       if (job.isFinished() && ports.nanos() - job.changedAt() > REPLY_KEPT.toNanos()) {
         ports.requesting().jobs().remove(Job.PREFIX + job.request().id());
         jobs.remove(job);
