@@ -60,7 +60,7 @@ final class Start extends Operation {
       return Optional.of(Code.BUSY.of(name()));
     }
     try (Ports.Claim _ = claim.get()) {
-      Optional<String> mayRun = LeaseHolders.awaitNone(this);
+      Optional<String> mayRun = DaemonOverrideEvidence.refusal(this);
       RecordWithArchive kept =
           controller()
               .ledger()

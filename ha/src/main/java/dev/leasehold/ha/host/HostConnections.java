@@ -189,7 +189,7 @@ public final class HostConnections {
       String login = (port == null ? "" : "-p " + port + " ") + userOf(ssh.get()) + "@" + host;
       if (error.contains("unix_listener: cannot bind")) {
         return "the daemon cannot write to /root, so set a ControlPath below /run in"
-                   + " /root/.ssh/config on "
+            + " /root/.ssh/config on "
             + here;
       }
       boolean isRefused =

@@ -21,7 +21,7 @@ import java.util.UUID;
 import java.util.stream.Stream;
 
 /** The evidence for an {@link OverrideCheck}, as the daemon reads it from the storage. */
-record LeaseHolders(
+record DaemonOverrideEvidence(
     Ports ports,
     ClusterSnapshot snapshot,
     UUID guest,
@@ -31,12 +31,13 @@ record LeaseHolders(
   private static final Duration RELEASE = Duration.ofSeconds(5);
 
   /** Says where the guest of an operation runs or may run; empty if it provably runs nowhere. */
-  static Optional<String> awaitNone(Operation operation) throws IOException {
+  static Optional<String> refusal(Operation operation) throws IOException {
     long since = operation.ports.nanos();
     while (true) {
       GuestRecord record =
           operation.readRecord().orElseThrow(() -> new IOException("the guest has no record"));
-      LeaseHolders holders = read(operation.ports, operation.freshSnapshot().orElseThrow(), record);
+      DaemonOverrideEvidence holders =
+          read(operation.ports, operation.freshSnapshot().orElseThrow(), record);
       Optional<String> refusal = new OverrideCheck(record, holders).refusal();
       if (refusal.isEmpty() || record.run().end() == End.NONE || operation.isOver(since, RELEASE)) {
         return refusal;
@@ -44,8 +45,8 @@ record LeaseHolders(
     }
   }
 
-  private static LeaseHolders read(Ports ports, ClusterSnapshot snapshot, GuestRecord record)
-      throws IOException {
+  private static DaemonOverrideEvidence read(
+      Ports ports, ClusterSnapshot snapshot, GuestRecord record) throws IOException {
     Map<RecordedLease, List<OverrideCheck.Holder>> leases = new HashMap<>();
     for (RecordedLease lease : record.leases()) {
       Optional<LeaseVersion.WithBallot> state = ports.cluster().wholeLease(lease.name());
@@ -70,7 +71,7 @@ record LeaseHolders(
                 .toList());
       }
     }
-    return new LeaseHolders(ports, snapshot, record.uuid(), leases);
+    return new DaemonOverrideEvidence(ports, snapshot, record.uuid(), leases);
   }
 
   /** A holder counts unless its note names another guest or a command. */
