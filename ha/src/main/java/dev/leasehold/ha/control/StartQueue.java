@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.FailoverPlan;
@@ -239,7 +240,8 @@ final class StartQueue {
             records,
             known.offers(),
             known.policies(),
-            it -> hosts.liveness(it).isLive(),
+            // A healthy host may seem late to only some hosts, whose plans would then differ.
+            it -> hosts.liveness(it).isLive() || hosts.liveness(it) == Liveness.LATE,
             known.rank(),
             known.now());
     List<GuestRecord> together =
