@@ -133,10 +133,10 @@ final class RestartRules {
     }
     return forMaintenance()
         .or(() -> forHeldLease(found))
-        .or(() -> forAnotherHost(found))
-        .or(() -> refusal(found).or(this::forRoom).map(it -> unlessOthersWait(it, found)))
+        .or(this::forAnotherHost)
+        .or(() -> refusal(found).or(this::forRoom).map(this::unlessOthersWait))
         .or(this::forEarlierGroup)
-        .or(() -> forReservedRoom(found))
+        .or(this::forReservedRoom)
         .map(held -> again(found, held))
         .orElseGet(() -> inTurn(found, Action.RESTART));
   }
@@ -414,8 +414,8 @@ final class RestartRules {
   /**
    * Holds back a guest that a drain has meant for another host, or that its own host may restart.
    */
-  private Optional<Decision> forAnotherHost(Examination found) {
-    return targetOfDrain(found)
+  private Optional<Decision> forAnotherHost() {
+    return targetOfDrain()
         .filter(target -> !target.equalsIgnoreCase(host.settings().name()))
         .or(() -> Optional.of(record.run().host()).filter(_ -> isLeftToItsHost()))
         .map(other -> notDue(LEFT_TO_HOST, other));
@@ -425,7 +425,7 @@ final class RestartRules {
    * Returns the host that has the first right to a guest in a cold move. That is its destination,
    * and afterwards the host that it was to leave.
    */
-  private Optional<String> targetOfDrain(Examination found) {
+  private Optional<String> targetOfDrain() {
     boolean mayGoBack =
         record.run().end() == End.DRAINED
             && liveness().isLive()
@@ -599,27 +599,26 @@ final class RestartRules {
    * Replaces a refusal that concerns only this host with the wait for an earlier restart group or
    * for the guest's target. Another host may start the guest afterwards, so no alarm is due yet.
    */
-  private Decision unlessOthersWait(Decision refused, Examination found) {
+  private Decision unlessOthersWait(Decision refused) {
     return !downtime.isDown() && ONLY_HERE.contains(refused.reason())
-        ? forEarlierGroup().or(() -> forTarget(found)).orElse(refused)
+        ? forEarlierGroup().or(this::forTarget).orElse(refused)
         : refused;
   }
 
   /** Passes over a guest that would take the memory which the placement has given to others. */
-  private Optional<Decision> forReservedRoom(Examination found) {
-    return view.turn().takesReservedRoom() && !isSameHost() && isPlaced(found)
+  private Optional<Decision> forReservedRoom() {
+    return view.turn().takesReservedRoom() && !isSameHost() && isPlaced()
         ? Optional.of(waiting(LEFT_TO_OTHERS))
         : Optional.empty();
   }
 
   /** Leaves a guest to the host that the placement has chosen, but only for a while. */
-  private Optional<Decision> forTarget(Examination found) {
+  private Optional<Decision> forTarget() {
     long since = downtime.leftSince().orElse(host.nanos());
     return view.turn()
         .precedence()
         .filter(it -> !host.isOver(since, TURN.multipliedBy(it.turns())))
-        .filter(
-            _ -> isPlaced(found) && (!view.isFromThisMachine(record) || view.turn().shunsOwnHost()))
+        .filter(_ -> isPlaced() && (!view.isFromThisMachine(record) || view.turn().shunsOwnHost()))
         .map(it -> waiting(LEFT_TO_HOST, it.host()))
         .map(left -> left.during(left.downtime().orElseThrow().leftAt(host.nanos())));
   }
@@ -627,8 +626,8 @@ final class RestartRules {
   /**
    * Whether the placement chooses the guest's host, which it does unless a cold move has named one.
    */
-  private boolean isPlaced(Examination found) {
-    return targetOfDrain(found).isEmpty();
+  private boolean isPlaced() {
+    return targetOfDrain().isEmpty();
   }
 
   /** Starts a guest that nothing holds back, once its turn has come. */
@@ -648,7 +647,7 @@ final class RestartRules {
       return waiting(QUEUED);
     }
     // The target's time begins only now, because it has to wait for the same earlier guests.
-    return forTarget(found)
+    return forTarget()
         .map(left -> again(found, left))
         .orElseGet(() -> starting().withAction(start));
   }
