@@ -14,13 +14,22 @@ import java.util.Set;
 
 /** Tells what a drain or a move would do with each guest, and changes nothing. */
 final class DryRun extends Operation {
+  /** The guest to blame if the dry run hangs. */
+  private volatile String examined = "of the dry run";
+
   DryRun(Job job) {
     super(job, job.request().subject());
   }
 
   @Override
   String name() {
-    return "of the dry run";
+    return examined;
+  }
+
+  @Override
+  void examine(Guest guest) throws Abandoned {
+    examined = guest.name();
+    super.examine(guest);
   }
 
   @Override
@@ -31,7 +40,7 @@ final class DryRun extends Operation {
     List<String> staying = new ArrayList<>();
     for (int i = 0; i < guests.size(); i++) {
       Guest guest = guests.get(i).guest();
-      proceed("examining guest " + guest.name());
+      examine(guest);
       switch (steps.get(i)) {
         case MovePlan.Migrate move -> {
           planner.warnOfNoReturn(guest, move.host());

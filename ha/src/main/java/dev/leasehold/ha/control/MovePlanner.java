@@ -98,7 +98,7 @@ record MovePlanner(Operation operation) {
       MovePlan plan = new MovePlan(choices(facts, target, excluded), facts, promisedMemory());
       List<MovePlan.Step> steps = new ArrayList<>();
       for (GuestProcess guest : guests) {
-        operation.proceed("examining guest " + guest.guest().name());
+        operation.examine(guest.guest());
         steps.add(
             operation
                 .moves()

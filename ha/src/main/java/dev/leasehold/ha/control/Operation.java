@@ -4,6 +4,7 @@ package dev.leasehold.ha.control;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.RequestOutcome;
+import dev.leasehold.libvirt.leases.Guest;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
@@ -130,6 +131,11 @@ abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Start,
     }
     progress = next;
     activeAt = ports.nanos();
+  }
+
+  /** Like {@link #proceed}, before calls that may hang on the disks of a guest. */
+  void examine(Guest guest) throws Abandoned {
+    proceed("examining guest " + guest.name());
   }
 
   /** A condition that may need the storage. */
