@@ -24,3 +24,7 @@ build 2
 printf '%s\n' 'Filename: ./patched.deb' "Size: $(stat -c %s patched.deb)" "SHA256: $(sha256sum patched.deb | cut -d ' ' -f 1)" |
   cat source/DEBIAN/control - >Packages
 echo 'deb [trusted=yes] file:/srv/patches ./' >/etc/apt/sources.list
+
+# The playbook waits until any host may be lost, which without a watchdog needs a fence_command. No host is lost here.
+(umask 077; echo 'fence_command = "false"' >/etc/leasehold/leasehold.conf.private)
+systemctl restart leasehold
