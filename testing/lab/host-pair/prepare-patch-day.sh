@@ -3,6 +3,10 @@
 # Prepares a host of the class HostPair for the class PatchPlaybookRuns of the module packaging.
 set -eu
 
+# The playbook waits until any host may be lost, which without a watchdog needs a fence_command. No host is lost here.
+(umask 077; echo 'fence_command = "false"' >/etc/leasehold/leasehold.conf.private)
+systemctl restart leasehold
+
 # All hosts run on one kernel, but Ansible and the daemon must see a new boot id after each boot.
 cd /etc/systemd/system
 printf '%s\n' '[Unit]' DefaultDependencies=no Before=sysinit.target '[Install]' WantedBy=sysinit.target '[Service]' Type=oneshot RemainAfterExit=yes \
@@ -24,7 +28,3 @@ build 2
 printf '%s\n' 'Filename: ./patched.deb' "Size: $(stat -c %s patched.deb)" "SHA256: $(sha256sum patched.deb | cut -d ' ' -f 1)" |
   cat source/DEBIAN/control - >Packages
 echo 'deb [trusted=yes] file:/srv/patches ./' >/etc/apt/sources.list
-
-# The playbook waits until any host may be lost, which without a watchdog needs a fence_command. No host is lost here.
-(umask 077; echo 'fence_command = "false"' >/etc/leasehold/leasehold.conf.private)
-systemctl restart leasehold
