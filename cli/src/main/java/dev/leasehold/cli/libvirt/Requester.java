@@ -177,7 +177,9 @@ final class Requester {
   int askItsHost(String guest, Request.Kind kind, Set<Request.Flag> flags)
       throws IOException, Failure {
     Optional<UUID> process = processCalled(guest);
-    if (process.isPresent()) {
+    // The destination of a migration has a process too, but only the source can cancel the move.
+    boolean goesByRecord = kind == Request.Kind.CANCEL && recordCalled(guest).isPresent();
+    if (process.isPresent() && !goesByRecord) {
       return ask(daemonOf(machine.name()), kind, process.get(), Optional.empty(), flags);
     }
     GuestRecord record = requireRecord(guest);
