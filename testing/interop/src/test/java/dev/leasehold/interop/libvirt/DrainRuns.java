@@ -327,14 +327,10 @@ class DrainRuns {
     lab.run("start-svc", "a", "virtlockd").succeeded();
     awaitSnapshots(lab, "a", all);
 
-    // The record of the stopped guest lacks a new snapshot, so a move would leave that one behind.
+    // The record of the stopped guest follows a new snapshot, so a move would leave none behind.
     virsh(lab, "a", "snapshot-create-as web offline");
     await(
-        "the move is refused",
-        () ->
-            lab.leasehold("b", "migrate", "--dry-run", "web")
-                .output()
-                .contains("its record lacks"));
+        "the move is allowed", () -> lab.leasehold("b", "migrate", "--dry-run", "web").code() == 0);
     virsh(lab, "a", "snapshot-delete web offline");
     lab.startSoon("a", "web");
 
