@@ -38,7 +38,7 @@ public record HostFacts(
     keys = List.copyOf(keys);
   }
 
-  /** These facts with other ssh keys. */
+  /** Returns a copy of these facts in which the host publishes other ssh keys. */
   HostFacts withSsh(Optional<SshKeys> other) {
     return new HostFacts(
         version,

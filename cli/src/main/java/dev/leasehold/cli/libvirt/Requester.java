@@ -328,7 +328,7 @@ final class Requester {
         .findFirst();
   }
 
-  /** Like {@link #recordCalled}, for a guest that has no process on this host. */
+  /** Reads the record of a guest that does not run on this host, and fails if it has none. */
   GuestRecord requireRecord(String guest) throws IOException, Failure {
     return recordCalled(guest)
         .orElseThrow(

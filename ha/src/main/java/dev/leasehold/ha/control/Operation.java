@@ -117,7 +117,7 @@ abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Start,
     return phase == Phase.PREPARING && isOver(activeAt, HANGING);
   }
 
-  /** Whether a time has passed, and also the allowance for slow storage. */
+  /** Whether a limit has passed since a reading of the clock. Slow storage extends the limit. */
   final boolean isOver(long since, Duration limit) {
     long passed = ports.nanos() - since;
     return passed > limit.toNanos()

@@ -138,7 +138,7 @@ public final class Placement {
     return choices;
   }
 
-  /** Begins a placement whose caller goes through the guests itself. */
+  /** Begins a placement in which the caller chooses a host for one guest after the other. */
   public Round newRound() {
     return new Round();
   }
