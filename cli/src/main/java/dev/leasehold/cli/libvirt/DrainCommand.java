@@ -16,10 +16,10 @@ import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.UUID;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -132,18 +132,16 @@ public final class DrainCommand extends Subcommand {
     if (target.isEmpty() || host.store().orElseThrow().offerOf(target.get()).isPresent()) {
       return;
     }
-    Request trial =
-        new Request(
-            UUID.randomUUID(),
-            host.daemonOf(source.name()).addressee(),
+    Requester.Asked trial =
+        new Requester.Asked(
+            host.daemonOf(source.name()),
             Request.Kind.MOVE,
             Request.ALL_GUESTS,
             target,
             Set.of(Request.Flag.DRY_RUN));
-    List<RequestOutcome> faults =
-        host.follow(source, trial, _ -> {}).outcomes().stream()
-            .filter(it -> it.code() == RequestOutcome.Code.CONNECTION_FAILS)
-            .toList();
+    List<RequestOutcome> faults = new ArrayList<>();
+    host.follow(List.of(trial), faults::add);
+    faults.removeIf(it -> it.code() != RequestOutcome.Code.CONNECTION_FAILS);
     if (!faults.isEmpty()) {
       faults.forEach(host::print);
       throw new Failure(
@@ -192,7 +190,7 @@ public final class DrainCommand extends Subcommand {
       return ExitCode.OK.number();
     }
     awaitReturn(host, name);
-    return HomeCommand.send(away, new Relocation(host, options.flags()), terminal);
+    return new Relocation(host, options.flags()).sendHome(away);
   }
 
   /** Gives a host that has just booted the time to join the cluster. */

@@ -7,11 +7,9 @@ import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.Homes;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.Home;
-import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -71,10 +69,10 @@ public final class HomeCommand extends Subcommand {
     if (onlyHome.isPresent() && !names.isEmpty()) {
       throw new UsageException("give either GUEST or --host");
     }
-    return Requester.run(terminal, host -> execute(host, terminal));
+    return Requester.run(terminal, this::execute);
   }
 
-  private int execute(Requester host, Terminal terminal) throws IOException, Failure {
+  private int execute(Requester host) throws IOException, Failure {
     if (host.store().isEmpty()) {
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
@@ -101,7 +99,7 @@ public final class HomeCommand extends Subcommand {
     if (guests.isEmpty()) {
       host.printLine("No guest is away from %s.".formatted(onlyHome.orElse("home")));
     }
-    return send(guests, new Relocation(host, options.flags()), terminal);
+    return new Relocation(host, options.flags()).sendHome(guests);
   }
 
   private static Failure withoutRecord(String guest) {
@@ -127,63 +125,5 @@ public final class HomeCommand extends Subcommand {
     Home.Assignment assignment = new Home.Assignment(home, UUID.randomUUID());
     host.store().orElseThrow().change(guest.uuid().toString(), it -> it.withHome(assignment));
     host.printLine("The home of guest %s is now %s.".formatted(guest.guest().name(), home));
-  }
-
-  /** Sends guests home one after the other, and returns the command's exit code. */
-  static int send(List<GuestRecord> guests, Relocation relocation, Terminal terminal)
-      throws IOException {
-    Requester host = relocation.host();
-    List<String> staying = new ArrayList<>();
-    for (GuestRecord guest : guests) {
-      boolean isHome = false;
-      try {
-        isHome = !host.isInterrupted() && sendOne(guest.uuid(), relocation);
-      } catch (Failure e) {
-        terminal.printError(String.valueOf(e.getMessage()));
-      }
-      if (!isHome) {
-        staying.add(guest.guest().name());
-      }
-    }
-    if (!relocation.isDryRun()) {
-      host.awaitEffect();
-      if (!staying.isEmpty()) {
-        host.printLine("Not at home: %s.".formatted(String.join(", ", staying)));
-      }
-    }
-    return host.exitCode(staying.isEmpty());
-  }
-
-  /**
-   * Sends one guest home, and returns false if it stays away. The cluster's records are read anew,
-   * because earlier moves took time.
-   */
-  private static boolean sendOne(UUID uuid, Relocation relocation) throws IOException, Failure {
-    Requester host = relocation.host();
-    FailoverFacts facts = host.facts();
-    Homes homes = new Homes(facts);
-    GuestRecord guest =
-        facts.records().stream()
-            .filter(it -> it.isListed() && it.uuid().equals(uuid))
-            .findAny()
-            .orElseThrow(() -> withoutRecord(uuid.toString()));
-    String name = guest.guest().name();
-    Optional<String> home = homes.of(guest);
-    if (home.isPresent() && !homes.isAway(guest)) {
-      host.printLine("guest %s is at home on %s".formatted(name, home.get()));
-      return true;
-    }
-    Optional<String> obstacle =
-        home.isPresent()
-            ? homes.obstacleOn(home.get(), host.machine().id()).or(() -> homes.obstacleOf(guest))
-            : Optional.of(
-                "its home was retired; to name another: leasehold home %s --set HOST"
-                    .formatted(ShellWord.of(name)));
-    if (obstacle.isPresent()) {
-      host.printLine(
-          "guest %s stays on %s: %s".formatted(name, guest.run().host(), obstacle.get()));
-      return false;
-    }
-    return relocation.move(uuid.toString(), home) == ExitCode.OK.number();
   }
 }

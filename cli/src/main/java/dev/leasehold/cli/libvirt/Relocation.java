@@ -4,22 +4,28 @@ package dev.leasehold.cli.libvirt;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.args.UsageException;
+import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.placement.Homes;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.Request;
+import dev.leasehold.ha.record.RequestOutcome;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Collectors;
 
 /**
- * Moves one guest, wherever it is. Only a running guest's own host knows its jobs and can send it,
- * and only a stopped guest's new host can check its disks, so the request goes to that host.
+ * Addresses the requests that move guests. Only a running guest's own host knows its jobs and can
+ * send it, and only a stopped guest's new host can check its disks, so the request goes to that
+ * host. Its daemon judges whether the guest runs, and refuses a request that does not fit.
  */
 record Relocation(Requester host, Set<Request.Flag> flags) {
-  boolean isDryRun() {
-    return flags.contains(Request.Flag.DRY_RUN);
-  }
-
   /** Moves one guest, given by its name or its UUID, and returns the command's exit code. */
   int move(String guest, Optional<String> target) throws IOException, Failure {
     String here = host.machine().name();
@@ -34,7 +40,8 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
       throw new UsageException(
           "HA is not set up, so Leasehold cannot choose a host\nName the HOST.");
     }
-    return send(here, process.get(), target);
+    boolean _ = host.announceLongPause();
+    return host.ask(host.daemonOf(here), Request.Kind.MOVE, process.get(), target, flags);
   }
 
   private int move(GuestRecord record, String target) throws IOException, Failure {
@@ -44,15 +51,81 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
         : target.equalsIgnoreCase(record.run().host())) {
       return isAlreadyOn(record.guest().name(), target);
     }
-    return host.runs(record)
-        ? send(record.run().host(), record.uuid(), Optional.of(target))
-        : host.ask(
-            host.daemonOf(target), Request.Kind.FETCH, record.uuid(), Optional.empty(), flags);
+    FailoverFacts facts = host.facts();
+    announcePause(List.of(record), facts);
+    return host.ask(request(record, target, facts, flags));
   }
 
-  private int send(String source, UUID guest, Optional<String> target) throws IOException, Failure {
-    boolean _ = host.announceLongPause();
-    return host.ask(host.daemonOf(source), Request.Kind.MOVE, guest, target, flags);
+  private void announcePause(List<GuestRecord> guests, FailoverFacts facts) {
+    boolean _ = guests.stream().anyMatch(it -> facts.runs(it)) && host.announceLongPause();
+  }
+
+  private Requester.Asked request(
+      GuestRecord guest, String target, FailoverFacts facts, Set<Request.Flag> options)
+      throws IOException, Failure {
+    return facts.runs(guest)
+        ? new Requester.Asked(
+            host.daemonOf(guest.run().host(), facts),
+            Request.Kind.MOVE,
+            guest.uuid(),
+            Optional.of(target),
+            options)
+        : new Requester.Asked(
+            host.daemonOf(target, facts),
+            Request.Kind.FETCH,
+            guest.uuid(),
+            Optional.empty(),
+            options);
+  }
+
+  /**
+   * Writes a request for each guest that is away, follows them all, and returns the command's exit
+   * code. The daemons move the guests one after the other.
+   */
+  int sendHome(List<GuestRecord> chosen) throws IOException, Failure {
+    FailoverFacts facts = host.facts();
+    Homes homes = new Homes(facts);
+    Set<Request.Flag> options = EnumSet.of(Request.Flag.HOME);
+    options.addAll(flags);
+    // The end of a drain may have waited for minutes since it has chosen the guests.
+    Set<UUID> uuids = chosen.stream().map(GuestRecord::uuid).collect(Collectors.toSet());
+    List<GuestRecord> guests =
+        facts.records().stream().filter(it -> it.isListed() && uuids.contains(it.uuid())).toList();
+    Map<Requester.Asked, String> names = new LinkedHashMap<>();
+    List<String> staying = new ArrayList<>();
+    for (GuestRecord guest : guests) {
+      String name = guest.guest().name();
+      Optional<String> home = homes.of(guest);
+      if (home.isPresent() && !homes.isAway(guest)) {
+        host.printLine("guest %s is at home on %s".formatted(name, home.get()));
+        continue;
+      }
+      Optional<String> obstacle = homes.obstacleOf(guest, host.machine().id());
+      try {
+        if (obstacle.isEmpty()) {
+          names.put(request(guest, home.orElseThrow(), facts, options), name);
+        }
+      } catch (Failure e) {
+        obstacle = String.valueOf(e.getMessage()).lines().findFirst();
+      }
+      if (obstacle.isPresent()) {
+        host.print(RequestOutcome.Code.STAYS_ON.of(name, guest.run().host(), obstacle.get()));
+        staying.add(name);
+      }
+    }
+    if (!names.isEmpty()) {
+      announcePause(guests, facts);
+      host.follow(List.copyOf(names.keySet()), host::print);
+    }
+    names.keySet().stream().filter(it -> !it.hasSucceeded()).map(names::get).forEach(staying::add);
+    if (!flags.contains(Request.Flag.DRY_RUN)) {
+      host.awaitEffect();
+      if (!staying.isEmpty()) {
+        host.printLine(
+            "Not at home: %s.".formatted(String.join(", ", staying.stream().sorted().toList())));
+      }
+    }
+    return host.exitCode(staying.isEmpty());
   }
 
   private int isAlreadyOn(String guest, String target) {

@@ -39,7 +39,10 @@ import dev.leasehold.sanlock.client.SanlockException;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -124,6 +127,29 @@ final class Requester {
   /** The daemon of a host, and the name of that host. */
   record Host(String name, Request.Addressee addressee) {}
 
+  /** A request of this command, and what the command has heard of it so far. */
+  static final class Asked {
+    private final Host host;
+    private final Request request;
+    private Optional<Request> cancellation = Optional.empty();
+    private Optional<Reply> last = Optional.empty();
+    private long repliedAt;
+
+    Asked(
+        Host host,
+        Request.Kind kind,
+        UUID subject,
+        Optional<String> target,
+        Set<Request.Flag> flags) {
+      this.host = host;
+      this.request = new Request(UUID.randomUUID(), host.addressee(), kind, subject, target, flags);
+    }
+
+    boolean hasSucceeded() {
+      return last.filter(it -> it.isFinal() && it.failure().isEmpty()).isPresent();
+    }
+  }
+
   /** Finds the daemon of a host that is alive, and waits a moment for one that is joining. */
   Host daemonOf(String host) throws IOException, Failure {
     if (store.isEmpty()) {
@@ -160,20 +186,32 @@ final class Requester {
     }
   }
 
-  /** Makes a request, prints its outcomes as they come, and returns the command's exit code. */
+  /** Like {@link #daemonOf(String)}, but reads the store only if these facts lack that daemon. */
+  Host daemonOf(String host, FailoverFacts facts) throws IOException, Failure {
+    List<GuestStore.Offer> offers =
+        facts.liveOffers().stream().filter(it -> it.host().equalsIgnoreCase(host)).toList();
+    return offers.size() == 1 && offers.getFirst().obstacle().isEmpty()
+        ? new Host(offers.getFirst().host(), Request.Addressee.of(offers.getFirst()))
+        : daemonOf(host);
+  }
+
+  /** Like {@link #ask(Asked)}, for a request that is yet to be made. */
   int ask(
       Host host, Request.Kind kind, UUID subject, Optional<String> target, Set<Request.Flag> flags)
       throws IOException, Failure {
-    Request request =
-        new Request(UUID.randomUUID(), host.addressee(), kind, subject, target, flags);
-    Reply reply = follow(host, request, this::print);
-    if (!request.has(Request.Flag.DRY_RUN)) {
-      awaitEffect();
-    }
-    return exitCode(reply.failure().isEmpty());
+    return ask(new Asked(host, kind, subject, target, flags));
   }
 
-  /** Like {@link #ask}, for the host that runs a guest, or else for this host. */
+  /** Writes a request, prints its outcomes as they come, and returns the command's exit code. */
+  int ask(Asked asked) throws IOException, Failure {
+    follow(List.of(asked), this::print);
+    if (!asked.request.has(Request.Flag.DRY_RUN)) {
+      awaitEffect();
+    }
+    return exitCode(asked.hasSucceeded());
+  }
+
+  /** Like {@link #ask(Asked)}, for the host that runs a guest, or else for this host. */
   int askItsHost(String guest, Request.Kind kind, Set<Request.Flag> flags)
       throws IOException, Failure {
     Optional<UUID> process = processCalled(guest);
@@ -191,72 +229,108 @@ final class Requester {
         flags);
   }
 
-  /** Makes a request, and returns its final reply. Each new outcome is passed on at once. */
-  Reply follow(Host host, Request request, Consumer<RequestOutcome> shown)
-      throws IOException, Failure {
+  /**
+   * Writes all requests at once, so that none of them depends on this command any longer, and waits
+   * for their final replies. Each new outcome is passed on as it comes.
+   *
+   * @throws Failure if a daemon has stopped replying, once the other daemons have finished
+   */
+  void follow(List<Asked> all, Consumer<RequestOutcome> shown) throws IOException, Failure {
     handleSignals();
-    submit(request);
-    Optional<Request> cancellation = Optional.empty();
-    Optional<Reply> last = Optional.empty();
-    long repliedAt = System.nanoTime();
-    long checkedAt = repliedAt;
-    long aliveAt = repliedAt;
-    while (last.filter(Reply::isFinal).isEmpty()) {
+    for (Asked asked : all) {
+      requests.submit(asked.request);
+      asked.repliedAt = System.nanoTime();
+    }
+    awaitEffect(); // This makes this host's daemon look for requests at once.
+    List<Asked> open = new ArrayList<>(all);
+    Map<Host, Long> aliveAt = new HashMap<>();
+    all.forEach(it -> aliveAt.put(it.host, System.nanoTime()));
+    long checkedAt = System.nanoTime();
+    Optional<Failure> failure = Optional.empty();
+    while (!open.isEmpty()) {
       HostPorts.pause().sleep(POLL);
-      if (isInterrupted() && cancellation.isEmpty()) {
-        cancellation = Optional.of(cancel(host, request));
+      if (isInterrupted()) {
+        cancel(open);
       }
-      int count = last.map(it -> it.outcomes().size()).orElse(0);
-      Optional<Reply> reply = replyTo(request).filter(it -> it.outcomes().size() >= count);
-      if (reply.isPresent()) {
-        reply.get().outcomes().stream().skip(count).forEach(shown);
-        last = reply;
-        repliedAt = System.nanoTime();
-      } else if (last.isEmpty()
-          && cancellation.flatMap(this::replyTo).isPresent()
-          && replyTo(request).isEmpty()) {
-        printLine("The request was cancelled before it had begun.");
-        return new Reply(request.id(), List.of(), "", true);
-      }
-      progress(
-          last.map(Reply::progress)
-              .orElse("waiting for host " + host.name() + " to take the request"));
       if (isOver(checkedAt, LIVENESS_INTERVAL)) {
-        aliveAt = isAlive(host) ? System.nanoTime() : aliveAt;
+        aliveAt.replaceAll((host, at) -> isAlive(host) ? System.nanoTime() : at);
         checkedAt = System.nanoTime();
       }
-      if (isOver(aliveAt, ABSENCE) || isOver(repliedAt, Request.VALIDITY)) {
-        throw unanswered(host, request, last.isPresent());
+      Map<Host, Map<UUID, Reply>> replies = new HashMap<>();
+      for (Asked asked : List.copyOf(open)) {
+        if (takeReply(asked, replies.computeIfAbsent(asked.host, this::repliesOf), shown)) {
+          open.remove(asked);
+        } else if (isOver(aliveAt.getOrDefault(asked.host, checkedAt), ABSENCE)
+            || isOver(asked.repliedAt, Request.VALIDITY)) {
+          failure = Optional.of(unanswered(asked));
+          open.remove(asked);
+        }
       }
+      open.stream()
+          .map(Requester::progressOf)
+          .filter(it -> !it.isEmpty())
+          .findFirst()
+          .ifPresent(this::progress);
     }
     terminal.endProgress();
-    return last.orElseThrow();
+    if (failure.isPresent()) {
+      throw failure.get();
+    }
   }
 
-  private void submit(Request request) throws IOException {
-    requests.submit(request);
-    awaitEffect(); // This makes this host's daemon look for requests at once.
+  /** Passes the new outcomes of a request on, and returns whether that request has ended. */
+  private boolean takeReply(Asked asked, Map<UUID, Reply> replies, Consumer<RequestOutcome> shown) {
+    int count = asked.last.map(it -> it.outcomes().size()).orElse(0);
+    Reply reply = replies.get(asked.request.id());
+    if (reply != null && reply.outcomes().size() >= count) {
+      reply.outcomes().stream().skip(count).forEach(shown);
+      asked.last = Optional.of(reply);
+      asked.repliedAt = System.nanoTime();
+      return reply.isFinal();
+    }
+    if (asked.last.isEmpty()
+        && asked.cancellation.filter(it -> replies.containsKey(it.id())).isPresent()) {
+      printLine("The request was cancelled before it had begun.");
+      return true;
+    }
+    return false;
   }
 
-  private Request cancel(Host host, Request request) throws IOException, Failure {
-    // The first request may have taken long, and so the cancellation needs a later expiry.
-    Request cancellation =
-        new Request(
-            UUID.randomUUID(),
-            daemonOf(host.name()).addressee(),
-            Request.Kind.CANCEL,
-            request.id(),
-            Optional.empty(),
-            Set.of());
-    submit(cancellation);
-    return cancellation;
+  private static String progressOf(Asked asked) {
+    return asked
+        .last
+        .map(Reply::progress)
+        .orElse("waiting for host " + asked.host.name() + " to take the request");
   }
 
-  private Optional<Reply> replyTo(Request request) {
+  /** Writes a cancellation for each request that has none yet. */
+  private void cancel(List<Asked> open) throws IOException, Failure {
+    // The requests may have taken long, and so their cancellations need a later expiry.
+    Map<Host, Host> renewed = new HashMap<>();
+    for (Asked asked : open) {
+      if (asked.cancellation.isEmpty()) {
+        Host host = renewed.get(asked.host);
+        if (host == null) {
+          host = daemonOf(asked.host.name());
+          renewed.put(asked.host, host);
+        }
+        Request cancellation =
+            new Asked(host, Request.Kind.CANCEL, asked.request.id(), Optional.empty(), Set.of())
+                .request;
+        requests.submit(cancellation);
+        asked.cancellation = Optional.of(cancellation);
+      }
+    }
+    if (!renewed.isEmpty()) {
+      awaitEffect();
+    }
+  }
+
+  private Map<UUID, Reply> repliesOf(Host host) {
     try {
-      return requests.replyTo(request);
+      return requests.repliesOf(host.addressee().machine());
     } catch (IOException e) {
-      return Optional.empty(); // The read is repeated, until the command says that it has no reply.
+      return Map.of(); // The read is repeated, until the command says that it has no reply.
     }
   }
 
@@ -272,12 +346,14 @@ final class Requester {
     }
   }
 
-  private Failure unanswered(Host host, Request request, boolean wasTaken) throws IOException {
-    requests.remove(request.id());
+  private Failure unanswered(Asked asked) throws IOException {
+    requests.remove(asked.request.id());
     return new Failure(
         ExitCode.NO,
         "the daemon of host %s %s\n\"leasehold guests\" shows what has become of the guests."
-            .formatted(host.name(), wasTaken ? "has stopped replying" : "has not replied"));
+            .formatted(
+                asked.host.name(),
+                asked.last.isPresent() ? "has stopped replying" : "has not replied"));
   }
 
   private static boolean isOver(long since, Duration time) {
@@ -339,9 +415,12 @@ final class Requester {
                         .formatted(Printable.line(guest))));
   }
 
-  /** Whether the recorded run of a guest goes on, on a host that is alive. */
+  /**
+   * Whether the recorded run of a guest goes on, on a host that is alive. This only chooses the
+   * daemon that is asked, and that daemon judges by the guest's process and its leases.
+   */
   boolean runs(GuestRecord record) throws IOException {
-    return facts().running().stream().anyMatch(record::isSameRun);
+    return facts().runs(record);
   }
 
   /** Reads what is known of all guests and hosts, in a cluster with HA. */

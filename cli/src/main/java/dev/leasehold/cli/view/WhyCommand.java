@@ -512,7 +512,7 @@ public final class WhyCommand extends Subcommand {
       return "start it: virsh start " + name;
     }
     return isRecorded
-        ? StartAdvice.byFetching(Printable.line(guest))
+        ? StartAdvice.onAnyHost(Printable.line(guest))
         : "start it on a host where it is defined";
   }
 }

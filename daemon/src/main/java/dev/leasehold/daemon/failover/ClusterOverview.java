@@ -311,6 +311,11 @@ final class ClusterOverview {
         wasReset && (seemsToRun || decision.reason() == GuestReason.HOST_UNRESPONSIVE)
             ? "its host " + WAS_RESET
             : decision.message(ports.daemon()::shown);
+    Optional<String> move =
+        cluster
+            .filter(_ -> seemsToRun)
+            .flatMap(it -> it.facts().destinationOf(record))
+            .map("it is being moved to host "::concat);
     return stateInReport(wasReset && seemsToRun ? GuestState.UNKNOWN : decision.state())
         .map(
             state ->
@@ -322,7 +327,7 @@ final class ClusterOverview {
                     record.isProtected(),
                     ha,
                     decision.failoverAt(),
-                    reason.isEmpty() ? obstacle.orElse("") : reason,
+                    reason.isEmpty() ? move.or(() -> obstacle).orElse("") : reason,
                     cluster.flatMap(it -> new Homes(it.facts()).of(record))));
   }
 

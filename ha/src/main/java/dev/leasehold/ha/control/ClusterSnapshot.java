@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.ha.placement.FailoverFacts;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Predicate;
 
 /**
  * The hosts, records, offers and policies of the cluster at one moment. Each controller decides by
@@ -73,6 +75,22 @@ public record ClusterSnapshot(
   /** Whether a guest has high availability, by its own policy or by the cluster's default. */
   public boolean hasHa(UUID guest, boolean autostart) {
     return facts.policyOf(guest.toString()).hasHa(ha, autostart);
+  }
+
+  /** Returns the facts in which only a host that renews its lease in time is alive. */
+  FailoverFacts liveFacts() {
+    return factsOf(facts.records(), Liveness::isLive);
+  }
+
+  /** Returns the facts with other records, and with another rule for which hosts are alive. */
+  FailoverFacts factsOf(List<GuestRecord> records, Predicate<Liveness> isAlive) {
+    return new FailoverFacts(
+        records,
+        facts.offers(),
+        facts.policies(),
+        host -> isAlive.test(hosts.liveness(host)),
+        facts.rank(),
+        facts.now());
   }
 
   /** Whether a machine is a live member now, in whichever generation. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.ha.record.MoveCause;
 import java.time.Duration;
 
 /**
@@ -41,8 +42,8 @@ public final class Convergence {
     return stalledMinutes >= limitMinutes;
   }
 
-  String failure() {
-    return "it was given up after %d minutes without progress; try again when the guest is less busy, or shut it down"
-        .formatted(limitMinutes);
+  /** Returns the cause for a migration to a host that was given up. */
+  MoveCause failure(String host) {
+    return MoveCause.Code.NO_PROGRESS.of(host, String.valueOf(limitMinutes));
   }
 }

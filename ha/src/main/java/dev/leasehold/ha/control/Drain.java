@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.ha.record.MoveCause;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ha.record.RequestOutcome.Code;
+import dev.leasehold.run.local.RunRecord.Phase;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -21,7 +23,7 @@ final class Drain extends Operation {
 
   @Override
   String name() {
-    return "of the drain";
+    return "of the drain"; // Messages put this after the word "guest".
   }
 
   @Override
@@ -43,12 +45,11 @@ final class Drain extends Operation {
         || (isDrain && (mayGetGuest() || !untried().isEmpty())));
     job.moves().forEach(Move::reportLateDeath);
     if (!isDrain) {
-      return job.moves().findAny().isPresent()
-          ? Optional.empty()
-          : Optional.of(
-              Code.STAYS.of(
-                  job.desk().controllerOf(job.request().subject()).name(),
-                  job.isCancelled() ? "its move was cancelled" : "it does not run on " + here()));
+      MoveCause cause =
+          job.isCancelled() ? MoveCause.Code.CANCELLED.of() : MoveCause.Code.NOT_RUNNING.of(here());
+      String guest = job.desk().controllerOf(job.request().subject()).name();
+      return Optional.of(Code.STAYS.of(guest).because(cause))
+          .filter(_ -> job.moves().findAny().isEmpty());
     }
     List<String> staying =
         planner.chosenGuests().stream().map(it -> it.guest().name()).sorted().toList();
@@ -60,13 +61,7 @@ final class Drain extends Operation {
 
   /** Whether an administrator has ended the drain of this host. */
   private boolean isEnded() {
-    return !job.isCancelled()
-        && ports.records().isPresent()
-        && job.desk()
-            .cluster()
-            .last()
-            .filter(it -> !it.facts().policyOf(ports.settings().machine()).drained())
-            .isPresent();
+    return !job.isCancelled() && job.desk().isDrained().equals(Optional.of(false));
   }
 
   /** Whether an earlier start or cold move may yet give this host a process. */
@@ -78,6 +73,7 @@ final class Drain extends Operation {
             .anyMatch(it -> it instanceof Start || it instanceof Move);
   }
 
+  /** Returns the chosen guests for which this job has no move yet. */
   private List<GuestProcess> untried() {
     return planner.chosenGuests().stream()
         .filter(_ -> !job.isCancelled())

@@ -49,9 +49,12 @@ final class DryRun extends Operation {
           job.add(Code.WOULD_MIGRATE.of(guest.name(), move.host(), proviso));
         }
         case MovePlan.MoveCold move ->
-            job.add(Code.WOULD_MOVE_COLD.of(guest.name(), move.host(), move.loss(), move.cause()));
+            job.add(
+                Code.WOULD_MOVE_COLD
+                    .of(guest.name(), move.host(), move.loss())
+                    .because(move.cause()));
         case MovePlan.Stay stay -> {
-          job.add(Code.WOULD_STAY.of(guest.name(), stay.message()));
+          job.add(Code.WOULD_STAY.of(guest.name()).because(stay.cause()));
           staying.add(guest.name());
         }
       }

@@ -104,6 +104,11 @@ final class Job {
     return operations.stream().filter(Move.class::isInstance).map(Move.class::cast);
   }
 
+  /** Returns the names of the hosts that have lost a guest which this job has moved. */
+  Stream<String> lostOn() {
+    return moves().flatMap(it -> it.lostOn().stream());
+  }
+
   Stream<Operation> unfinished() {
     return operations.stream().filter(it -> it.phase() != Operation.Phase.ENDED);
   }
@@ -164,11 +169,18 @@ final class Job {
             });
   }
 
-  /** Saves the next phase of an operation, or fails if that operation must not continue. */
+  /**
+   * Saves the next phase of an operation, or fails if that operation must not continue. Within one
+   * phase, an operation continues even if its progress cannot be saved.
+   */
   synchronized void enter(Operation operation, Operation.Phase next) throws IOException {
     operation.proceed(operation.progress());
-    operation.setPhase(next);
-    save();
+    if (operation.phase() == next) {
+      saveIfPossible();
+    } else {
+      operation.setPhase(next);
+      save();
+    }
   }
 
   /** Gives up the operations that hang before they have changed anything. */

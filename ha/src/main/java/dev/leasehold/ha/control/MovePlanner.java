@@ -5,6 +5,7 @@ import dev.leasehold.cluster.Liveness;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.MovePlan;
 import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.MoveCause;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome.Code;
 import dev.leasehold.libvirt.leases.Guest;
@@ -32,21 +33,6 @@ record MovePlanner(Operation operation) {
   private static final FailoverFacts NO_FACTS =
       new FailoverFacts(List.of(), List.of(), Map.of(), _ -> false, _ -> 0, Instant.EPOCH);
 
-  /** Returns the facts of a snapshot, in which only a host that renews its lease is alive. */
-  static FailoverFacts liveFacts(Optional<ClusterSnapshot> snapshot) {
-    return snapshot
-        .map(
-            it ->
-                new FailoverFacts(
-                    it.facts().records(),
-                    it.facts().offers(),
-                    it.facts().policies(),
-                    host -> it.hosts().liveness(host).isLive(),
-                    it.facts().rank(),
-                    it.facts().now()))
-        .orElse(NO_FACTS);
-  }
-
   /**
    * Returns the processes that the request is about. They come in the order of a failover, so that
    * the most important guests get the free memory.
@@ -70,13 +56,13 @@ record MovePlanner(Operation operation) {
   /**
    * Returns a step for each guest, in their order.
    *
-   * @param excluded the names of the hosts that are not to be chosen
+   * @param failed the names of the hosts to which a migration has failed
    * @param failure see {@link MovePlan#next}
    */
   List<MovePlan.Step> plan(
-      List<GuestProcess> guests, Set<String> excluded, Optional<String> failure)
+      List<GuestProcess> guests, Set<String> failed, Optional<MoveCause> failure)
       throws IOException {
-    return plan(guests, operation.job.request().target(), excluded, failure);
+    return plan(guests, operation.job.request().target(), failed, failure);
   }
 
   /** Plans a cold move once more, for the host that was chosen. */
@@ -88,14 +74,14 @@ record MovePlanner(Operation operation) {
   private List<MovePlan.Step> plan(
       List<GuestProcess> guests,
       Optional<String> target,
-      Set<String> excluded,
-      Optional<String> failure)
+      Set<String> failed,
+      Optional<MoveCause> failure)
       throws IOException {
     long since = operation.ports.nanos();
     while (true) {
       Optional<ClusterSnapshot> snapshot = operation.freshSnapshot();
-      FailoverFacts facts = liveFacts(snapshot);
-      MovePlan plan = new MovePlan(choices(facts, target, excluded), facts, promisedMemory());
+      FailoverFacts facts = snapshot.map(ClusterSnapshot::liveFacts).orElse(NO_FACTS);
+      MovePlan plan = new MovePlan(choices(facts, target, failed), facts, promisedMemory());
       List<MovePlan.Step> steps = new ArrayList<>();
       for (GuestProcess guest : guests) {
         operation.examine(guest.guest());
@@ -105,8 +91,7 @@ record MovePlanner(Operation operation) {
                 .mobility(guest.guest())
                 .map(it -> plan.next(guest.guest(), guest.memory(), it, failure))
                 .orElse(
-                    new MovePlan.Stay(
-                        Optional.empty(), "it has just ended or was restarted", false)));
+                    new MovePlan.Stay(Optional.empty(), MoveCause.Code.PROCESS_GONE.of(), false)));
       }
       // After a stall, the other hosts look overdue until this host has read their renewals.
       boolean isAnyOverdue =
@@ -125,8 +110,8 @@ record MovePlanner(Operation operation) {
     }
   }
 
-  private MovePlan.Choices choices(
-      FailoverFacts facts, Optional<String> target, Set<String> excluded) throws IOException {
+  private MovePlan.Choices choices(FailoverFacts facts, Optional<String> target, Set<String> failed)
+      throws IOException {
     Request request = operation.job.request();
     String machine = operation.ports.settings().machine();
     MovePlan.Way way =
@@ -141,7 +126,20 @@ record MovePlanner(Operation operation) {
             .toList();
     List<String> unconnected =
         way == MovePlan.Way.COLD ? List.of() : unconnected(target.map(List::of).orElse(takers));
-    return new MovePlan.Choices(machine, target, excluded, unconnected, way);
+    return new MovePlan.Choices(machine, target, failed, lostOn(), unconnected, way);
+  }
+
+  /**
+   * Returns the hosts that have lost a guest of any job that this host still keeps. A person can
+   * overrule that for one guest, by naming both the guest and the host.
+   */
+  private List<String> lostOn() {
+    Request request = operation.job.request();
+    boolean isOverruled =
+        request.kind() == Request.Kind.MOVE
+            && request.target().isPresent()
+            && !request.has(Request.Flag.HOME);
+    return isOverruled ? List.of() : operation.job.desk().lostOn();
   }
 
   /** Returns those hosts to which a migration cannot connect. A job tries each host once. */

@@ -38,10 +38,8 @@ abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Start,
   enum Phase {
     /** Nothing has happened to the guest yet, so the operation may begin anew or be given up. */
     PREPARING,
-    /** libvirt may be losing its list of the guest's snapshots, so that list must stay parked. */
-    PARKING,
-    /** libvirt may be migrating the guest. */
-    MIGRATING,
+    /** A {@link MoveAttempt} may have changed the guest, and knows how far it has come. */
+    MOVING,
     /** The guest may have been asked to shut down. */
     SHUTTING_DOWN,
     /** The guest may be being defined or started here. */
@@ -114,7 +112,12 @@ abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Start,
 
   /** Whether a call has not returned for so long that the operation is to be given up. */
   final boolean hangs() {
-    return phase == Phase.PREPARING && isOver(activeAt, HANGING);
+    return phase == Phase.PREPARING && isBlockedFor(HANGING);
+  }
+
+  /** Whether the operation has been in one call for longer than a limit. */
+  final boolean isBlockedFor(Duration limit) {
+    return isOver(activeAt, limit);
   }
 
   /** Whether a limit has passed since a reading of the clock. Slow storage extends the limit. */

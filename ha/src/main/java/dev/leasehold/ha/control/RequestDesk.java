@@ -35,7 +35,7 @@ import java.util.stream.Stream;
  * #serve}, which blocks on storage. The other methods never do, and any task may call them.
  */
 final class RequestDesk {
-  /** For this long after its end, a job stays in the replies, for a command that is slow. */
+  /** A finished job stays in the replies for this long, so that a slow command still reads it. */
   private static final Duration REPLY_KEPT = Duration.ofMinutes(10);
 
   /** After this long, any host removes a request that its addressee has not taken. */
@@ -65,6 +65,7 @@ final class RequestDesk {
   private List<Job> restored = List.of();
   private List<Reply> published = List.of();
   private long publishedAt;
+  private boolean hasServed;
 
   /**
    * @param processes lists the processes of this host's guests
@@ -136,7 +137,20 @@ final class RequestDesk {
     return jobs.stream().flatMap(Job::unfinished);
   }
 
-  /** Whether a job needs fresh snapshots. */
+  /** Returns the names of the hosts that have lost a guest of any job. */
+  List<String> lostOn() {
+    return jobs.stream().flatMap(Job::lostOn).distinct().toList();
+  }
+
+  /** Says whether this host is marked as drained; empty without HA, or if that is not known. */
+  Optional<Boolean> isDrained() {
+    return cluster
+        .last()
+        .filter(_ -> ports.records().isPresent())
+        .map(it -> it.facts().policyOf(ports.settings().machine()).drained());
+  }
+
+  /** Whether an operation is under way, and so needs fresh snapshots of the cluster. */
   boolean isBusy() {
     return unfinished().findAny().isPresent();
   }
@@ -164,7 +178,7 @@ final class RequestDesk {
     return !isTaken && isFirst;
   }
 
-  /** Gives up what hangs. The scheduler calls this in each round. */
+  /** Gives up the operations that hang. The scheduler calls this in each round. */
   void supervise() {
     jobs.forEach(Job::giveUpHanging);
   }
@@ -183,12 +197,19 @@ final class RequestDesk {
       takeNew();
     }
     for (Job job : List.copyOf(jobs)) {
-      if (job.isFinished() && ports.nanos() - job.changedAt() > REPLY_KEPT.toNanos()) {
+      if (isObsolete(job)) {
         ports.requesting().jobs().remove(Job.PREFIX + job.request().id());
         jobs.remove(job);
       }
     }
     publish();
+  }
+
+  /** A job that has lost a guest stays while this host is drained, for a drain that is repeated. */
+  private boolean isObsolete(Job job) {
+    return job.isFinished()
+        && ports.nanos() - job.changedAt() > REPLY_KEPT.toNanos()
+        && !(job.lostOn().findAny().isPresent() && isDrained().orElse(false));
   }
 
   private void resumeRestored() {
@@ -222,8 +243,8 @@ final class RequestDesk {
   }
 
   /**
-   * A flood of old requests can push an id out of {@link #taken}, but a job outlasts the validity
-   * of its request.
+   * Whether a request was taken or cancelled before. A flood of old requests can push an id out of
+   * {@link #taken}, but a job outlasts the validity of its request.
    */
   private boolean wasTaken(UUID id) {
     return taken.contains(id)
@@ -259,7 +280,10 @@ final class RequestDesk {
     ports.requesting().jobs().replace(TAKEN, TAKEN_KIND.encode(new Fields().putAll("id", taken)));
   }
 
-  /** Cancels the jobs that have this id or this guest. A request that comes later is not begun. */
+  /**
+   * Cancels the jobs that have this id or this guest. If there is none, the id counts as taken, so
+   * that a request which arrives after its cancellation is not begun.
+   */
   private RequestOutcome cancel(UUID subject) throws IOException {
     List<Job> named =
         jobs.stream()
@@ -280,10 +304,15 @@ final class RequestDesk {
   private void publish() throws IOException {
     List<Reply> replies = jobs.stream().map(Job::reply).toList();
     boolean isProgressDue = ports.nanos() - publishedAt >= PROGRESS_INTERVAL.toNanos();
-    if (isProgressDue
-        ? !replies.equals(published)
-        : !withoutProgress(replies).equals(withoutProgress(published))) {
-      ports.requesting().requests().publish(ports.settings().machine(), replies);
+    boolean hasChanged =
+        isProgressDue
+            ? !replies.equals(published)
+            : !withoutProgress(replies).equals(withoutProgress(published));
+    Requests requests = ports.requesting().requests();
+    boolean hasRepliesOfEarlierBoot = !hasServed && requests.hasReplies(ports.settings().machine());
+    hasServed = true;
+    if (hasChanged || hasRepliesOfEarlierBoot) {
+      requests.publish(ports.settings().machine(), replies);
       published = replies;
       publishedAt = ports.nanos();
     }

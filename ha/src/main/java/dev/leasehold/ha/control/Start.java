@@ -11,6 +11,7 @@ import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ha.record.RequestOutcome.Code;
 import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.run.local.RunRecord.Phase;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.Set;
@@ -46,6 +47,10 @@ final class Start extends Operation {
     if (job.desk().before(this).findAny().isPresent()) {
       return Optional.of(Code.BUSY.of(name()));
     }
+    while (!starts() && !job.isCancelled() && awaitsEarlierFetch()) {
+      proceed("");
+      ports.tasks().sleep(POLL);
+    }
     ClusterSnapshot snapshot =
         freshSnapshot().orElseThrow(() -> new IOException("this host has no HA"));
     GuestRecord record =
@@ -72,6 +77,16 @@ final class Start extends Operation {
               ? refused(kept.record(), obstacle.get())
               : carryOut(kept, freshSnapshot().orElseThrow()));
     }
+  }
+
+  /**
+   * Fetches go one at a time, because sshd on the guests' former host refuses a flood of logins.
+   */
+  private boolean awaitsEarlierFetch() {
+    return job.desk()
+        .unfinished()
+        .takeWhile(it -> !it.equals(this))
+        .anyMatch(it -> it instanceof Start other && !other.starts() && !it.isBlockedFor(RECORDED));
   }
 
   private RequestOutcome refused(GuestRecord record, String obstacle) {
@@ -101,6 +116,10 @@ final class Start extends Operation {
                     .isPresent());
     if (!isDown || (!starts() && record.run().end().isMaintenance() && record.wantsFailover())) {
       return Optional.of("it may still run, or is about to be restarted; see \"leasehold guests\"");
+    }
+    if (job.request().has(Request.Flag.HOME) && record.wantsFailover()) {
+      return Optional.of(
+          "a move would cancel its failover; see: leasehold why " + ShellWord.of(name()));
     }
     if (record.run().end() != End.ON_PURPOSE
         && (record.guest().unfit().isPresent() || !record.isConsistent())) {

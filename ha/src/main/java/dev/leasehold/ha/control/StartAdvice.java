@@ -54,13 +54,13 @@ public final class StartAdvice {
           .formatted(guest.bound(), record.run().host(), name);
     }
     return record.isListed() && guest.definition().presence() == Definition.Presence.DEFINED
-        ? byFetching(guest.name())
+        ? onAnyHost(guest.name())
         : "start it: leasehold guests %1$s --xml | virsh define /dev/stdin && virsh start %1$s"
             .formatted(name);
   }
 
   /** Returns how to start a recorded guest on any host, with the checks of {@link Start}. */
-  public static String byFetching(String guest) {
+  public static String onAnyHost(String guest) {
     return "start it: leasehold start " + ShellWord.of(guest);
   }
 }

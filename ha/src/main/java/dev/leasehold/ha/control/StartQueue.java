@@ -232,18 +232,10 @@ final class StartQueue {
    */
   private FailoverPlan plan(boolean withHeld, ClusterSnapshot cluster) {
     MembershipView hosts = cluster.hosts();
-    FailoverFacts known = cluster.facts();
     // A controller's record may be newer than the snapshot's.
     List<GuestRecord> records = all.stream().flatMap(it -> it.record().stream()).toList();
-    FailoverFacts facts =
-        new FailoverFacts(
-            records,
-            known.offers(),
-            known.policies(),
-            // A healthy host may seem late to only some hosts, whose plans would then differ.
-            it -> hosts.liveness(it).isLive() || hosts.liveness(it) == Liveness.LATE,
-            known.rank(),
-            known.now());
+    // A healthy host may seem late to only some hosts, whose plans would then differ.
+    FailoverFacts facts = cluster.factsOf(records, it -> it.isLive() || it == Liveness.LATE);
     List<GuestRecord> together =
         records.stream()
             .filter(it -> waiting.contains(it.uuid()) && RecordedLeases.seemsLost(it, hosts))

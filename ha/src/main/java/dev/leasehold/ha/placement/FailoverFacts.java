@@ -3,6 +3,7 @@ package dev.leasehold.ha.placement;
 
 import dev.leasehold.ha.record.CountedRestart.Death;
 import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.Policy;
 import dev.leasehold.lease.Member;
@@ -97,6 +98,23 @@ public record FailoverFacts(
         .flatMap(starter -> offers.stream().filter(it -> it.member().equals(starter)).findFirst());
   }
 
+  /**
+   * Returns the host to which a running guest is being moved. The guest's record names the
+   * destination of a cold move, and the destination of a migration says so in its offer.
+   */
+  public Optional<String> destinationOf(GuestRecord guest) {
+    return guest
+        .destination()
+        .or(
+            () ->
+                offers.stream()
+                    .filter(it -> it.verdicts().isArriving(guest))
+                    .filter(it -> !it.machine().equals(guest.run().machine()))
+                    .filter(it -> isAlive.test(it.member()))
+                    .map(Offer::host)
+                    .findFirst());
+  }
+
   /** Returns the guests that run or are being restarted on each live machine. */
   Map<String, List<GuestRecord>> guestsByMachine() {
     Map<String, List<GuestRecord>> guests = new HashMap<>();
@@ -121,9 +139,13 @@ public record FailoverFacts(
 
   /** Returns the guests that run on live hosts, with or without HA. */
   public List<GuestRecord> running() {
-    return records.stream()
-        .filter(guest -> guest.run().end() == GuestRecord.End.NONE && !guest.tried())
-        .filter(guest -> isAlive.test(guest.run().member()))
-        .toList();
+    return records.stream().filter(this::runs).toList();
+  }
+
+  /** Whether the recorded run of a guest goes on, on a host that is alive. */
+  public boolean runs(GuestRecord guest) {
+    return guest.run().end() == GuestRecord.End.NONE
+        && !guest.tried()
+        && isAlive.test(guest.run().member());
   }
 }

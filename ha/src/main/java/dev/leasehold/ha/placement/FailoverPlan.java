@@ -46,7 +46,7 @@ public final class FailoverPlan {
   public FailoverPlan(FailoverFacts facts, List<GuestRecord> lost, String machine) {
     this.placement = new Placement(facts);
     Placement.Round round = placement.newRound();
-    reserveUnpublished(facts, round);
+    round.reserveUnpublished(Map.of());
     for (GuestRecord guest : lost.stream().sorted(FailoverFacts.order(facts.rank())).toList()) {
       Optional<Offer> starter = facts.starterOf(guest);
       if (starter.isPresent()) {
@@ -58,18 +58,6 @@ public final class FailoverPlan {
         choice.target().ifPresent(it -> note(guest, it, machine, round));
         round.take(choice);
       }
-    }
-  }
-
-  /** A host publishes its room only some time after a start, but the records show it at once. */
-  private static void reserveUnpublished(FailoverFacts facts, Placement.Round round) {
-    Map<String, List<GuestRecord>> guests = facts.guestsByMachine();
-    for (Offer offer : round.offers()) {
-      long recorded =
-          guests.getOrDefault(offer.machine(), List.of()).stream()
-              .mapToLong(it -> it.guest().memory())
-              .sum();
-      round.reserve(offer.machine(), Math.max(0, recorded - offer.room().committed()));
     }
   }
 

@@ -42,15 +42,14 @@ public record Homes(FailoverFacts facts) {
     return away().stream().filter(it -> of(it).filter(home::equalsIgnoreCase).isPresent()).toList();
   }
 
-  /**
-   * Says why a guest that awaits a restart is not sent home. It would move as a stopped guest, and
-   * no host would restart it any more.
-   */
-  public Optional<String> obstacleOf(GuestRecord guest) {
-    return Optional.of(
-            "it is not known to run, and a move would cancel its failover; see: leasehold why "
-                + ShellWord.of(guest.guest().name()))
-        .filter(_ -> guest.wantsFailover() && !facts.running().contains(guest));
+  /** Says why a guest cannot go home; see {@link #obstacleOn}. */
+  public Optional<String> obstacleOf(GuestRecord guest, String ownMachine) {
+    Optional<String> home = of(guest);
+    return home.isPresent()
+        ? obstacleOn(home.get(), ownMachine)
+        : Optional.of(
+            "its home was retired; to name another: leasehold home %s --set HOST"
+                .formatted(ShellWord.of(guest.guest().name())));
   }
 
   /**
@@ -58,7 +57,7 @@ public record Homes(FailoverFacts facts) {
    *
    * @param ownMachine the id of this host, which is up even if its last offer predates its boot
    */
-  public Optional<String> obstacleOn(String home, String ownMachine) {
+  Optional<String> obstacleOn(String home, String ownMachine) {
     List<Offer> live = facts.liveOffers();
     Optional<Policy> policy =
         facts.offers().stream()

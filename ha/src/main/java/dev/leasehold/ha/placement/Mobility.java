@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.placement;
 
-import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.MoveCause;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -45,54 +45,25 @@ public record Mobility(Set<Limit> limits, List<String> disks, Optional<String> l
   }
 
   /** Says why the guest is neither migrated nor shut down. */
-  Optional<String> obstacleToAnyMove() {
-    return clause(Limit.BACKUP, "a backup of it is under way; try again when that has ended")
-        .or(
-            () ->
-                clause(
-                    Limit.BLOCK_JOB,
-                    "a block job is changing its disks; try again when that has ended"))
-        .or(
-            () ->
-                clause(
-                    Limit.OTHER_JOB,
-                    "libvirt is taking a snapshot or a dump of it, or is saving it; try again"
-                        + " when that has ended"))
-        .or(
-            () ->
-                clause(
-                    Limit.TRANSIENT_DISK,
-                    "libvirt does not migrate a guest with a transient disk, and a shutdown would"
-                        + " discard the data on that disk; shut the guest down yourself"));
+  Optional<MoveCause> obstacleToAnyMove() {
+    return cause(Limit.BACKUP, MoveCause.Code.BACKUP)
+        .or(() -> cause(Limit.BLOCK_JOB, MoveCause.Code.BLOCK_JOB))
+        .or(() -> cause(Limit.OTHER_JOB, MoveCause.Code.OTHER_JOB))
+        .or(() -> cause(Limit.TRANSIENT_DISK, MoveCause.Code.TRANSIENT_DISK));
   }
 
   /** Says why libvirt migrates the guest to no host. */
-  Optional<String> obstacleToMigration() {
-    return clause(
-            Limit.UNPORTABLE_SNAPSHOTS,
-            "a migration would lose snapshots that its record cannot hold, or that include its UEFI"
-                + " variables")
-        .or(
-            () ->
-                clause(
-                    Limit.PEER_MEMORY,
-                    "QEMU does not migrate a guest whose <shmem> device lacks role='master'"));
+  Optional<MoveCause> obstacleToMigration() {
+    return cause(Limit.UNPORTABLE_SNAPSHOTS, MoveCause.Code.UNPORTABLE_SNAPSHOTS)
+        .or(() -> cause(Limit.PEER_MEMORY, MoveCause.Code.PEER_MEMORY));
   }
 
-  /**
-   * Says why the guest's snapshots keep it from migrating to a host.
-   *
-   * @param host empty if the guest has no record, or that host has no HA
-   */
-  Optional<String> obstacleOfSnapshots(Optional<Offer> host) {
-    return clause(
-            Limit.SNAPSHOTS,
-            "libvirt does not migrate a guest that has snapshots, and their list moves only with"
-                + " a record of the guest, to a host with HA")
-        .filter(_ -> host.isEmpty());
+  /** Says why the guest does not migrate if no record carries its snapshots to a host with HA. */
+  Optional<MoveCause> obstacleOfSnapshots() {
+    return cause(Limit.SNAPSHOTS, MoveCause.Code.SNAPSHOTS);
   }
 
-  private Optional<String> clause(Limit limit, String description) {
-    return Optional.of(description).filter(_ -> has(limit));
+  private Optional<MoveCause> cause(Limit limit, MoveCause.Code code) {
+    return Optional.of(code.of()).filter(_ -> has(limit));
   }
 }

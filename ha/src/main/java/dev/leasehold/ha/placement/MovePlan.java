@@ -5,6 +5,8 @@ import dev.leasehold.ha.placement.Mobility.Limit;
 import dev.leasehold.ha.placement.Placement.Choice;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.MoveCause;
+import dev.leasehold.ha.record.MoveCause.Code;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.ondisk.ShellWord;
@@ -24,6 +26,8 @@ import java.util.function.Predicate;
  * of its own. Not thread-safe.
  */
 public final class MovePlan {
+  private static final MoveCause NO_HOST = Code.NO_TARGET.of(Placement.NO_HOST.message());
+
   /** What is to happen to one guest. */
   public sealed interface Step {}
 
@@ -43,7 +47,7 @@ public final class MovePlan {
    * @param record the record from which that host starts it
    * @param ejects whether that host starts it without one of its CDs
    */
-  public record MoveCold(String host, String cause, GuestRecord record, boolean ejects)
+  public record MoveCold(String host, MoveCause cause, GuestRecord record, boolean ejects)
       implements Step {
     /** Returns a clause about what the guest does not get; the empty string if it gets all. */
     public String loss() {
@@ -58,11 +62,11 @@ public final class MovePlan {
    *     is not moved cold either
    * @param isPending whether the obstacle may vanish within seconds
    */
-  public record Stay(Optional<String> noMigration, String obstacle, boolean isPending)
+  public record Stay(Optional<MoveCause> noMigration, MoveCause obstacle, boolean isPending)
       implements Step {
-    /** Returns both causes as a clause for people. */
-    public String message() {
-      return noMigration.map(cause -> cause + "; it cannot be moved cold: ").orElse("") + obstacle;
+    /** Returns both causes as one. */
+    public MoveCause cause() {
+      return noMigration.map(it -> it.and(Code.NOT_COLD.of()).and(obstacle)).orElse(obstacle);
     }
   }
 
@@ -80,26 +84,37 @@ public final class MovePlan {
    *
    * @param machine the id of the host that is drained
    * @param target the only host that is to get guests, if the user has named one
-   * @param excluded the names of the hosts that are not to be chosen
+   * @param failed the names of the hosts to which the guest has failed to migrate
+   * @param lostOn the names of the hosts that have lost a moved guest, and so get no further one
    * @param unconnected the names of the hosts to which a migration cannot connect. They get no
    *     guest. No guest moves cold meanwhile, because it might migrate to one of them
    */
   public record Choices(
       String machine,
       Optional<String> target,
-      Set<String> excluded,
+      Set<String> failed,
+      List<String> lostOn,
       List<String> unconnected,
       Way way) {
     boolean allows(String host) {
-      return !excluded.contains(host)
+      return !failed.contains(host)
+          && lostOn.stream().noneMatch(host::equalsIgnoreCase)
           && unconnected.stream().noneMatch(host::equalsIgnoreCase)
           && target.map(host::equalsIgnoreCase).orElse(true);
     }
 
-    String connectionFault() {
-      return "the connection to "
-          + String.join(", ", unconnected)
-          + " fails; mend it, or add --restart to shut the guest down and start it on another host";
+    MoveCause connectionFault() {
+      return Code.NO_CONNECTION.of(String.join(", ", unconnected));
+    }
+
+    /** Completes the cause why no host takes a guest, if a host was left out for a lost guest. */
+    MoveCause withLoss(MoveCause noTarget, String guest) {
+      return lostOn.stream()
+          .filter(host -> target.map(host::equalsIgnoreCase).orElse(true))
+          .findFirst()
+          .map(host -> Code.GUEST_LOST_THERE.of(host, ShellWord.of(guest)))
+          .map(loss -> noTarget.equals(NO_HOST) ? loss : noTarget.and(loss))
+          .orElse(noTarget);
     }
   }
 
@@ -124,32 +139,18 @@ public final class MovePlan {
     List<Offer> offers =
         all.offers().stream()
             .filter(it -> it.machine().equals(request.machine()) || request.allows(it.host()))
-            .map(offer -> minusArrivals(offer, all, unpublished.getOrDefault(offer.host(), 0L)))
             .toList();
     this.request = request;
     this.facts =
         new FailoverFacts(
             all.records(), offers, all.policies(), all.isAlive(), all.rank(), all.now());
     this.round = new Placement(facts).newRound();
+    round.reserveUnpublished(unpublished);
     this.unknownTarget =
         request
             .target()
             .filter(request::allows)
             .filter(host -> offers.stream().noneMatch(it -> it.host().equalsIgnoreCase(host)));
-  }
-
-  /**
-   * Subtracts from a host's room the guests that any drain has brought to it since it published its
-   * offer.
-   */
-  private static Offer minusArrivals(Offer offer, FailoverFacts facts, long unpublished) {
-    long recorded =
-        facts.running().stream()
-            .filter(guest -> guest.run().machine().equals(offer.machine()))
-            .mapToLong(guest -> guest.guest().memory())
-            .sum();
-    long arrived = Math.max(0, recorded + unpublished - offer.room().committed());
-    return offer.withRoom(offer.room().less(arrived, Optional.empty()));
   }
 
   /** Returns the record of a guest's present run on a machine, if it has one. */
@@ -165,9 +166,9 @@ public final class MovePlan {
    * @param memory the guest's memory in MiB
    * @param failure why the guest does not migrate, if that is known already
    */
-  public Step next(Guest guest, long memory, Mobility mobility, Optional<String> failure) {
+  public Step next(Guest guest, long memory, Mobility mobility, Optional<MoveCause> failure) {
     Optional<GuestRecord> record = recordOf(guest, facts, request.machine());
-    Optional<String> obstacle =
+    Optional<MoveCause> obstacle =
         mobility
             .obstacleToAnyMove()
             .or(
@@ -175,7 +176,7 @@ public final class MovePlan {
                     record
                         .map(it -> it.guest().bound())
                         .filter(it -> !it.isEmpty())
-                        .map("it has "::concat));
+                        .map(Code.BOUND::of));
     if (obstacle.isPresent()) {
       return new Stay(failure, obstacle.get(), false);
     }
@@ -183,29 +184,28 @@ public final class MovePlan {
         && round.offers().stream().allMatch(it -> it.machine().equals(request.machine()))) {
       return new Stay(failure, request.connectionFault(), false);
     }
-    Optional<String> cause =
+    Optional<MoveCause> cause =
         failure
             .or(
                 () ->
-                    Optional.of("you have asked for a restart")
-                        .filter(_ -> request.way() == Way.COLD))
+                    Optional.of(Code.RESTART_REQUESTED.of()).filter(_ -> request.way() == Way.COLD))
             .or(mobility::obstacleToMigration);
     if (record.isEmpty() || unknownTarget.isPresent()) {
-      cause = cause.or(() -> mobility.obstacleOfSnapshots(Optional.empty()));
+      cause = cause.or(mobility::obstacleOfSnapshots);
     }
     if (unknownTarget.isPresent()) {
       return toUnknownHost(memory, mobility, record.isPresent(), cause, unknownTarget.get());
     }
     return record.isPresent()
         ? withRecord(record.get(), mobility, cause)
-        : withoutRecord(memory, mobility, cause);
+        : withoutRecord(guest.name(), memory, mobility, cause);
   }
 
   /**
    * Returns the MiB that a guest's target must have left. A user who names the target of a live
    * migration only gets a warning.
    */
-  private long needed(long memory, Optional<String> noMigration) {
+  private long needed(long memory, Optional<MoveCause> noMigration) {
     return request.target().isPresent() && noMigration.isEmpty() ? 0 : memory;
   }
 
@@ -219,7 +219,8 @@ public final class MovePlan {
 
   // ---- guests with records, which the other hosts have checked ----
 
-  private Step withRecord(GuestRecord record, Mobility mobility, Optional<String> noMigration) {
+  private Step withRecord(GuestRecord record, Mobility mobility, Optional<MoveCause> noMigration) {
+    String name = record.guest().name();
     Predicate<Offer> mayBeTried =
         host -> noMigration.isEmpty() || host.verdicts().doubt(record).isEmpty();
     long needed = needed(record.guest().memory(), noMigration);
@@ -230,7 +231,7 @@ public final class MovePlan {
       // A host that has yet to check the guest may have the CD that the others lack.
       return new Stay(
           noMigration,
-          best.obstacle().orElseThrow().message(),
+          request.withLoss(Code.NO_TARGET.of(best.obstacle().orElseThrow().message()), name),
           best.isPending() || isTargetJoining());
     }
     String host = choice.target().get().host();
@@ -239,25 +240,21 @@ public final class MovePlan {
         facts.offerOf(request.machine()).flatMap(it -> it.verdicts().deadLink(record)).isEmpty();
     if (deadLink.isPresent() && isConnectedHere && request.target().isEmpty()) {
       return new Stay(
-          noMigration,
-          "%s has no carrier on %s; to move the guest there all the same: leasehold migrate %s %2$s"
-              .formatted(deadLink.get(), host, ShellWord.of(record.guest().name())),
-          false);
+          noMigration, Code.NO_CARRIER.of(deadLink.get(), host, ShellWord.of(name)), false);
     }
     boolean ejects = best.target().isEmpty();
-    Optional<String> cause =
-        noMigration
-            .or(() -> mobility.obstacleOfSnapshots(choice.target()))
-            .or(
-                () ->
-                    Optional.of("host " + host + " lacks a CD that is in its drive")
-                        .filter(_ -> ejects && mobility.has(Limit.REQUIRED_MEDIUM)));
+    Optional<MoveCause> cause =
+        noMigration.or(
+            () ->
+                Optional.of(Code.MEDIUM_MISSING.of(host))
+                    .filter(_ -> ejects && mobility.has(Limit.REQUIRED_MEDIUM)));
     if (needed != needed(record.guest().memory(), cause)) {
       return withRecord(record, mobility, cause);
     }
     if (cause.isPresent() && choice.doubt().isPresent()) {
       // In a cold move, libvirt would decide only when the guest has been shut down.
-      return new Stay(cause, choice.doubt().get().message(), choice.isPending());
+      return new Stay(
+          cause, Code.START_IN_DOUBT.of(choice.doubt().get().message()), choice.isPending());
     }
     Optional<String> proviso =
         choice
@@ -288,19 +285,20 @@ public final class MovePlan {
     // about to update it.
     if (!record.isConsistent()
         || !Set.copyOf(record.guest().disks()).equals(Set.copyOf(mobility.disks()))) {
-      return noColdMove(move, "its record does not name its present disks yet", true);
+      return noColdMove(move, Code.RECORD_OUTDATED.of(), true);
     }
     Veto.Loss shutDown = new Veto.Loss(false, false, true, true);
     return cold(
         move,
         mobility,
         Veto.of(record.ended(GuestRecord.End.DRAINED), shutDown, facts.now())
-            .map(veto -> veto.beforeLoss(record).message()));
+            .map(veto -> Code.START_IN_DOUBT.of(veto.beforeLoss(record).message())));
   }
 
   // ---- guests that no other host has checked ----
 
-  private Step withoutRecord(long memory, Mobility mobility, Optional<String> noMigration) {
+  private Step withoutRecord(
+      String name, long memory, Mobility mobility, Optional<MoveCause> noMigration) {
     List<Offer> takers =
         round.offers().stream()
             .filter(host -> !host.machine().equals(request.machine()) && host.obstacle().isEmpty())
@@ -310,13 +308,8 @@ public final class MovePlan {
             .filter(host -> needed(memory, noMigration) <= Math.max(0, host.room().memory()))
             .max(Comparator.comparingLong(host -> host.room().memory()));
     if (best.isEmpty()) {
-      return new Stay(
-          noMigration,
-          takers.isEmpty()
-              ? Placement.NO_HOST.message()
-              : "it needs %d MiB, and no other host has that much free; make room, or raise memory_overcommit"
-                  .formatted(memory),
-          false);
+      MoveCause noTarget = takers.isEmpty() ? NO_HOST : Code.NO_ROOM.of(String.valueOf(memory));
+      return new Stay(noMigration, request.withLoss(noTarget, name), false);
     }
     Step step = unchecked(memory, mobility, noMigration, best.get().host());
     if (!(step instanceof Stay)) {
@@ -326,16 +319,13 @@ public final class MovePlan {
   }
 
   private Step toUnknownHost(
-      long memory, Mobility mobility, boolean hasRecord, Optional<String> cause, String host) {
+      long memory, Mobility mobility, boolean hasRecord, Optional<MoveCause> cause, String host) {
     return hasRecord && cause.isPresent()
-        ? new Stay(
-            cause,
-            "host %s has no HA, so it cannot start the guest from its record".formatted(host),
-            false)
+        ? new Stay(cause, Code.TARGET_WITHOUT_HA.of(host), false)
         : unchecked(memory, mobility, cause, host);
   }
 
-  private Step unchecked(long memory, Mobility mobility, Optional<String> cause, String host) {
+  private Step unchecked(long memory, Mobility mobility, Optional<MoveCause> cause, String host) {
     if (cause.isEmpty()) {
       return new Migrate(
           host,
@@ -345,35 +335,28 @@ public final class MovePlan {
               .map("if that host has its CD "::concat),
           overfills(host, memory));
     }
-    return new Stay(
-        cause,
-        "it has no record from which another host could start it; shut it down, and move it by"
-            + " hand",
-        false);
+    return new Stay(cause, Code.NO_RECORD.of(), false);
   }
 
   // ---- the outcomes ----
 
   /** Returns a cold move, unless it has an obstacle or the user has not allowed cold moves. */
-  private Step cold(MoveCold move, Mobility mobility, Optional<String> obstacle) {
+  private Step cold(MoveCold move, Mobility mobility, Optional<MoveCause> obstacle) {
     if (obstacle.isPresent()) {
       return noColdMove(move, obstacle.get(), false);
     }
     if (mobility.has(Limit.PAUSED)) {
-      return noColdMove(move, "it is paused, and so cannot shut down", false);
+      return noColdMove(move, Code.PAUSED.of(), false);
     }
     if (!request.unconnected().isEmpty()) {
       return noColdMove(move, request.connectionFault(), false);
     }
     return request.way() != Way.LIVE
         ? move
-        : new Stay(
-            Optional.empty(),
-            move.cause() + "; to shut it down and start it elsewhere, add --cold",
-            false);
+        : new Stay(Optional.empty(), move.cause().and(Code.COLD_NOT_ALLOWED.of()), false);
   }
 
-  private static Stay noColdMove(MoveCold move, String obstacle, boolean isPending) {
+  private static Stay noColdMove(MoveCold move, MoveCause obstacle, boolean isPending) {
     return new Stay(Optional.of(move.cause()), obstacle, isPending);
   }
 }

@@ -269,6 +269,24 @@ public final class Placement {
       countMate(groups, guest, machine);
     }
 
+    /**
+     * Takes from each host's room the guests that its offer does not count yet. A host publishes
+     * its room only some time after a start or an arrival, but the records show those at once.
+     *
+     * @param unrecorded for each host name, the MiB of further guests that no record counts there
+     */
+    void reserveUnpublished(Map<String, Long> unrecorded) {
+      Map<String, List<GuestRecord>> guests = facts.guestsByMachine();
+      for (Offer offer : takers) {
+        long recorded =
+            guests.getOrDefault(offer.machine(), List.of()).stream()
+                .mapToLong(it -> it.guest().memory())
+                .sum();
+        long all = recorded + unrecorded.getOrDefault(offer.host(), 0L);
+        reserve(offer.machine(), Math.max(0, all - offer.room().committed()));
+      }
+    }
+
     /** Takes so many MiB of a machine's room, for a guest without a record. */
     public void reserve(String machine, long memory) {
       reserve(machine, memory, Optional.empty());

@@ -773,8 +773,8 @@ public final class GuestStore implements GuestRecords {
     return new Requests(
         new Requests.Files() {
           @Override
-          public List<String> requests() throws IOException {
-            return List.copyOf(withPrefix(listing.latest().stamps(), Requests.REQUEST).keySet());
+          public List<String> names(String prefix) throws IOException {
+            return List.copyOf(withPrefix(listing.latest().stamps(), prefix).keySet());
           }
 
           @Override

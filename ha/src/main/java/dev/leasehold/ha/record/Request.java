@@ -64,6 +64,8 @@ public record Request(
     COLD,
     /** Each guest is shut down and started on another host, which needs no connection. */
     RESTART,
+    /** The guest is sent home. Nobody has chosen it for this move, so no risk is taken for it. */
+    HOME,
     /** A stop destroys the guest. */
     FORCE,
     /** A fetch accepts that the guest's images were replaced by other files. */

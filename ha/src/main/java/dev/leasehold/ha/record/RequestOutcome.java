@@ -3,16 +3,19 @@ package dev.leasehold.ha.record;
 
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
+import java.util.ArrayList;
 import java.util.IllegalFormatException;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * One result of a {@link Request}. It is stored as a code with details, and the command that shows
  * it makes the sentence. Immutable.
  *
- * @param details the names and causes in the sentence of the code
+ * @param details the names and numbers in the sentence of the code, or texts of another origin
+ * @param cause why a guest stays or moves cold, which the sentence has after its details
  */
-public record RequestOutcome(Code code, List<String> details) {
+public record RequestOutcome(Code code, List<String> details, Optional<MoveCause> cause) {
   /** Copies the details. */
   public RequestOutcome {
     details = List.copyOf(details);
@@ -72,7 +75,6 @@ public record RequestOutcome(Code code, List<String> details) {
     STAYS(Severity.FAILURE, "guest %s stays: %s"),
     STAYS_ON(Severity.FAILURE, "guest %s stays on %s: %s"),
     WOULD_STAY(Severity.FAILURE, "guest %s would stay: %s"),
-    CANCELLED(Severity.FAILURE, "guest %s stays: its move was cancelled"),
     LEFT_PAUSED(Severity.FAILURE, "guest %s stays, and is paused: %s; see \"leasehold why GUEST\""),
     ENDED_IN_MOVE(
         Severity.FAILURE, "guest %s has ended on %s while it moved; see \"leasehold why GUEST\""),
@@ -131,24 +133,36 @@ public record RequestOutcome(Code code, List<String> details) {
 
     /** Returns an outcome with this code. */
     public RequestOutcome of(String... details) {
-      return new RequestOutcome(this, List.of(details));
+      return new RequestOutcome(this, List.of(details), Optional.empty());
     }
+  }
+
+  /** Returns this outcome with a cause. */
+  public RequestOutcome because(MoveCause why) {
+    return new RequestOutcome(code, details, Optional.of(why));
   }
 
   /** Returns the outcome in words for people. It may quote libvirt, and has not been escaped. */
   public String message() {
+    List<String> texts = new ArrayList<>(details);
+    cause.map(MoveCause::message).ifPresent(texts::add);
+    return fillIn(code, code.sentence, texts);
+  }
+
+  static String fillIn(Enum<?> code, String sentence, List<String> details) {
     try {
-      return code.sentence.formatted(details.toArray());
+      return sentence.formatted(details.toArray());
     } catch (IllegalFormatException e) {
-      return code + " " + details; // Another version has written it with other details.
+      return code + " " + details; // Another version has written this code with other details.
     }
   }
 
   Fields fields() {
-    return new Fields().put("code", code).putAll("detail", details);
+    return MoveCause.put(new Fields().put("code", code).putAll("detail", details), cause);
   }
 
   static RequestOutcome of(Fields fields) throws DamagedRecordException {
-    return new RequestOutcome(fields.get("code", Code::valueOf), fields.all("detail"));
+    return new RequestOutcome(
+        fields.get("code", Code::valueOf), fields.all("detail"), MoveCause.in(fields));
   }
 }

@@ -7,7 +7,9 @@ import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 
@@ -29,8 +31,8 @@ public final class Requests {
 
   /** Where the files lie. */
   interface Files {
-    /** Returns the names of the requests, as of the daemon's last poll of the store. */
-    List<String> requests() throws IOException;
+    /** Returns the names that have a prefix, as of the daemon's last poll of the store. */
+    List<String> names(String prefix) throws IOException;
 
     Optional<byte[]> read(String name) throws IOException;
 
@@ -50,8 +52,8 @@ public final class Requests {
     return new Requests(
         new Files() {
           @Override
-          public List<String> requests() throws IOException {
-            return directory.names(REQUEST);
+          public List<String> names(String prefix) throws IOException {
+            return directory.names(prefix);
           }
 
           @Override
@@ -84,7 +86,7 @@ public final class Requests {
   /** Reads the requests to all hosts. Forged and damaged files are left out. */
   public List<Request> pending() throws IOException {
     List<Request> pending = new ArrayList<>();
-    for (String name : files.requests()) {
+    for (String name : files.names(REQUEST)) {
       try {
         Optional<byte[]> bytes = files.read(name);
         if (bytes.isPresent()) {
@@ -97,22 +99,39 @@ public final class Requests {
     return pending;
   }
 
-  /** Replaces the replies of a host's daemon. */
+  /** Replaces the replies of a host's daemon. A daemon without replies has no file. */
   public void publish(String machine, List<Reply> replies) throws IOException {
+    if (replies.isEmpty()) {
+      files.remove(REPLIES + machine);
+      return;
+    }
     Fields fields = new Fields().putItems("reply", replies.stream().map(Reply::fields).toList());
     files.write(REPLIES + machine, REPLIES_KIND.encode(fields));
   }
 
+  /** Whether a host had a file of replies at the daemon's last poll of the store. */
+  public boolean hasReplies(String machine) throws IOException {
+    return files.names(REPLIES).contains(REPLIES + machine);
+  }
+
   /** Reads the reply to a request; empty if the daemon has not taken it, or has forgotten it. */
   public Optional<Reply> replyTo(Request request) throws IOException {
-    Optional<byte[]> bytes = files.read(REPLIES + request.addressee().machine());
+    return Optional.ofNullable(repliesOf(request.addressee().machine()).get(request.id()));
+  }
+
+  /** Reads all replies of a host's daemon, by the ids of their requests. */
+  public Map<UUID, Reply> repliesOf(String machine) throws IOException {
+    Map<UUID, Reply> replies = new HashMap<>();
+    Optional<byte[]> bytes = files.read(REPLIES + machine);
     if (bytes.isPresent()) {
       for (Fields item : REPLIES_KIND.decode(bytes.get()).items("reply")) {
-        if (item.text("request").equals(request.id().toString())) {
-          return Optional.of(Reply.of(item));
+        try {
+          replies.put(item.get("request", UUID::fromString), Reply.of(item));
+        } catch (DamagedRecordException e) {
+          // A newer version has used a code that this one lacks. That must hide no other reply.
         }
       }
     }
-    return Optional.empty();
+    return replies;
   }
 }

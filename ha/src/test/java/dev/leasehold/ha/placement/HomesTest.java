@@ -106,22 +106,6 @@ class HomesTest {
   }
 
   @Test
-  void aGuestThatAwaitsItsFailoverIsNotSentHome() throws IOException {
-    assertThat(homes().obstacleOf(web())).isEmpty();
-    Homes afterDeath =
-        new Homes(
-            new FailoverFacts(
-                store.records(),
-                store.offers(),
-                store.policies(),
-                _ -> false,
-                _ -> 0,
-                SampleRecords.THEN));
-    assertThat(afterDeath.obstacleOf(web()).orElseThrow()).contains("would cancel its failover");
-    assertThat(afterDeath.obstacleOf(web().ended(GuestRecord.End.ON_PURPOSE))).isEmpty();
-  }
-
-  @Test
   void aHomeThatTakesNoGuestsSaysWhy() throws IOException {
     assertThat(homes().obstacleOn("kvm1", "m2")).isEmpty();
     assertThat(homes().obstacleOn("kvm3", "m3")).isEmpty();

@@ -10,6 +10,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.MemoryCapacity;
+import dev.leasehold.ha.record.MoveCause;
 import dev.leasehold.ha.record.Policy;
 import dev.leasehold.ha.record.SampleOffers;
 import dev.leasehold.ha.record.SampleRecords;
@@ -48,7 +49,7 @@ class MovePlanTest {
   private final Set<Integer> unplugged = new HashSet<>();
 
   private Optional<String> target = Optional.empty();
-  private Optional<String> failure = Optional.empty();
+  private Optional<MoveCause> failure = Optional.empty();
   private long committed;
   private boolean hasChecked = true;
 
@@ -83,7 +84,7 @@ class MovePlanTest {
     List<Offer> offers = List.of(offer(1, 500), offer(2, 100), offer(3, 70));
     MovePlan plan =
         new MovePlan(
-            new MovePlan.Choices("m1", target, Set.of(), unconnected, way),
+            new MovePlan.Choices("m1", target, Set.of(), List.of(), unconnected, way),
             new FailoverFacts(records, offers, policies, _ -> true, _ -> 0, SampleRecords.THEN),
             promised);
     List<String> steps = new ArrayList<>();
@@ -153,7 +154,7 @@ class MovePlanTest {
     runs("a", 1);
     runs("paused", 1, Limit.PAUSED);
     runsWithoutRecord("bare", 1);
-    failure = Optional.of("libvirt has refused it");
+    failure = Optional.of(MoveCause.Code.MIGRATION_FAILED.of("kvm2", "refused"));
     assertThat(plan(Way.LIVE)).containsOnly("stays");
     assertThat(plan(Way.LIVE_OR_COLD)).containsExactly("kvm2 cold", "stays", "stays");
   }

@@ -3,6 +3,7 @@ package dev.leasehold.simulator.failover;
 
 import dev.leasehold.lease.Member;
 import dev.leasehold.simulator.kernel.Dice;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.EnumSet;
@@ -37,6 +38,7 @@ final class FailoverHost {
   enum Trait {
     /** The host reaches the storage, but no other host. */
     NO_NETWORK,
+    READ_ONLY_DISK,
     NO_HA,
     NO_KEY,
     FENCE_COMMAND,
@@ -123,6 +125,13 @@ final class FailoverHost {
   /** What the host remembers of the shared records, as its defence against replays. */
   LocalDisk seenRecords() {
     return seenRecords;
+  }
+
+  /** Fails if the host's system disk has become read-only. */
+  void requireWritableDisk() throws IOException {
+    if (traits().contains(Trait.READ_ONLY_DISK)) {
+      throw new IOException("Read-only file system");
+    }
   }
 
   /** The controllers' notes on the host's own disk. */

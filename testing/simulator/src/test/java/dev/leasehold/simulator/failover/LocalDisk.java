@@ -2,13 +2,14 @@
 package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.state.Records;
+import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 
-/** Records on the own disk of a simulated host, which never fails. */
+/** Records on the own disk of a simulated host. */
 class LocalDisk implements Records {
   private final SortedMap<String, byte[]> records;
 
@@ -17,7 +18,7 @@ class LocalDisk implements Records {
   }
 
   /** The records as one daemon process reaches them. It writes nothing once it has ended. */
-  static final class UntilEnd extends LocalDisk {
+  static class UntilEnd extends LocalDisk {
     private final BooleanSupplier hasEnded;
 
     UntilEnd(LocalDisk disk, BooleanSupplier hasEnded) {
@@ -45,7 +46,7 @@ class LocalDisk implements Records {
   }
 
   @Override
-  public void replace(String name, byte[] content) {
+  public void replace(String name, byte[] content) throws IOException {
     if (isWritable()) {
       records.put(name, content);
     }

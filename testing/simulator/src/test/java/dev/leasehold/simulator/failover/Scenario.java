@@ -24,7 +24,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
@@ -63,7 +62,7 @@ public final class Scenario implements World.Driver {
   private final SimCommands commands;
 
   /** What is to happen when the work on a request next reaches a step. */
-  private final Map<SimMoves.Step, String> ambushes = new EnumMap<>(SimMoves.Step.class);
+  private final Map<String, String> ambushes = new TreeMap<>();
 
   private boolean hasBooted;
 
@@ -128,6 +127,9 @@ public final class Scenario implements World.Driver {
           scenario.heard.clear();
         }
       }
+      if (!scenario.ambushes.isEmpty()) {
+        played.append(INDENT).append("never reached: " + scenario.ambushes.keySet()).append('\n');
+      }
       return new Result(
           played.toString(), world.violation(), scenario.transitions, scenario.reasons);
     }
@@ -144,7 +146,8 @@ public final class Scenario implements World.Driver {
 
   @Override
   public void reaches(SimMoves.Step step, FailoverHost host, Vm guest) {
-    Optional.ofNullable(ambushes.remove(step))
+    Optional.ofNullable(ambushes.remove(optionOf(step) + "/" + guest))
+        .or(() -> Optional.ofNullable(ambushes.remove(optionOf(step))))
         .ifPresent(
             line ->
                 world
@@ -176,11 +179,9 @@ public final class Scenario implements World.Driver {
               .slowDown(
                   number(rest, "reads").orElse(0L) * World.SECOND,
                   number(rest, "writes").orElse(0L) * World.SECOND);
-      case "at" ->
-          ambushes.put(
-              SimMoves.Step.valueOf(rest.getFirst().toUpperCase(Locale.ROOT).replace('-', '_')),
-              String.join(" ", rest.subList(1, rest.size())));
+      case "at" -> ambushes.put(rest.getFirst(), String.join(" ", rest.subList(1, rest.size())));
       case "exit-code" -> heard.add(exitCode());
+      case "request-files" -> heard.add(commands.leftovers().toString());
       case "await" -> awaitGuests(Long.parseLong(rest.getLast()));
       default -> {
         for (String text : line.split("; ", -1)) {
@@ -413,6 +414,7 @@ public final class Scenario implements World.Driver {
       case "daemon stops for a minute" ->
           host.daemon().orElseThrow().restartControllers(60 * World.SECOND);
       case "loses the network" -> host.traits().add(FailoverHost.Trait.NO_NETWORK);
+      case "system disk becomes read-only" -> host.traits().add(FailoverHost.Trait.READ_ONLY_DISK);
       case "is marked as drained" ->
           world.records().change(host.machine(), it -> it.withDrained(true));
       case "Ctrl-C" -> commands.cancelLast();

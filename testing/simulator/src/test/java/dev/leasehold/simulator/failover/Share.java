@@ -215,4 +215,9 @@ final class Share {
               return true;
             });
   }
+
+  /** Returns the names of all files. */
+  List<String> names() {
+    return List.copyOf(files.keySet());
+  }
 }

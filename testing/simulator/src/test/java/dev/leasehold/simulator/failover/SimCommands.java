@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
+import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.Reply;
 import dev.leasehold.ha.record.Request;
+import dev.leasehold.ha.record.Requests;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Stream;
 
 /**
  * Writes requests as the commands do. A command only writes its request and reads the reply, so
@@ -28,22 +31,38 @@ final class SimCommands {
       UUID subject,
       Optional<String> target,
       Set<Request.Flag> flags) {
+    Optional<Request.Addressee> addressee =
+        hasHa(host)
+            ? world
+                .records()
+                .run(store -> store.offerOf(host.toString()))
+                .map(Request.Addressee::of)
+            : Optional.of(Request.Addressee.local(host.machine(), host.now()));
     Optional<Request> request =
-        world
-            .records()
-            .run(store -> store.offerOf(host.toString()))
-            .map(
-                it ->
-                    new Request(
-                        new UUID(2, made.size()),
-                        Request.Addressee.of(it),
-                        kind,
-                        subject,
-                        target,
-                        flags));
+        addressee.map(
+            it -> new Request(new UUID(2, made.size()), it, kind, subject, target, flags));
     request.ifPresent(made::add);
     request.ifPresent(this::submit);
     return request;
+  }
+
+  private static boolean hasHa(FailoverHost host) {
+    return !host.traits().contains(FailoverHost.Trait.NO_HA);
+  }
+
+  private FailoverHost hostOf(Request request) {
+    return world.hosts().stream()
+        .filter(it -> it.machine().equals(request.addressee().machine()))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  /** Returns the files through which a request goes: those of the store, or else of its host. */
+  private Requests filesOf(Request request, GuestStore store) {
+    FailoverHost host = hostOf(request);
+    return hasHa(host)
+        ? store.requests()
+        : Requests.local(host.daemon().map(SimDaemon::jobs).orElseGet(LocalDisk::new));
   }
 
   private void submit(Request request) {
@@ -52,14 +71,14 @@ final class SimCommands {
             .records()
             .run(
                 store -> {
-                  store.requests().submit(request);
+                  filesOf(request, store).submit(request);
                   return true;
                 });
   }
 
   /** Marks a host as drained, and asks it to move its guests. */
   Optional<Request> drain(FailoverHost host, Optional<String> target, Set<Request.Flag> flags) {
-    if (!flags.contains(Request.Flag.DRY_RUN)) {
+    if (hasHa(host) && !flags.contains(Request.Flag.DRY_RUN)) {
       world.records().change(host.machine(), it -> it.withDrained(true));
     }
     return ask(host, Request.Kind.DRAIN, Request.ALL_GUESTS, target, flags);
@@ -68,12 +87,7 @@ final class SimCommands {
   /** Cancels the last request, as a Ctrl-C does. */
   void cancelLast() {
     Request last = made.getLast();
-    FailoverHost host =
-        world.hosts().stream()
-            .filter(it -> it.machine().equals(last.addressee().machine()))
-            .findFirst()
-            .orElseThrow();
-    var _ = ask(host, Request.Kind.CANCEL, last.id(), Optional.empty(), Set.of());
+    var _ = ask(hostOf(last), Request.Kind.CANCEL, last.id(), Optional.empty(), Set.of());
   }
 
   /** Puts the files of all requests back, as somebody can who has kept a copy of the share. */
@@ -83,7 +97,7 @@ final class SimCommands {
 
   /** Returns the daemon's last reply to a request. */
   Optional<Reply> replyTo(Request request) {
-    return world.records().run(store -> store.requests().replyTo(request));
+    return world.records().run(store -> filesOf(request, store).replyTo(request));
   }
 
   /** Whether a host may be working on a request of this kind for a guest. */
@@ -92,6 +106,18 @@ final class SimCommands {
         .filter(it -> it.kind() == kind && it.subject().equals(guest.uuid()))
         .filter(it -> it.addressee().machine().equals(host.machine()))
         .anyMatch(it -> host.daemon().filter(daemon -> daemon.isWorkingOn(it)).isPresent());
+  }
+
+  /** Lists what requests have left in the store and on the hosts that are up. */
+  List<String> leftovers() {
+    Stream<String> local =
+        world.hosts().stream()
+            .flatMap(it -> it.daemon().stream())
+            .flatMap(it -> it.jobs().names("").stream());
+    return Stream.concat(world.records().names().stream(), local)
+        .filter(it -> it.matches("(request|replies|job|checkpoints)-.*"))
+        .map(it -> it.substring(0, it.indexOf('-')))
+        .toList();
   }
 
   List<Request> made() {

@@ -21,6 +21,7 @@ import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.MemoryCapacity;
+import dev.leasehold.ha.record.Requests;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
@@ -67,6 +68,7 @@ final class SimControllers implements Ports.DaemonPort {
     this.daemon = daemon;
     this.host = daemon.host();
     this.records = new SharedRecords(world, daemon, storage, dice, () -> hasEnded);
+    LocalDisk jobs = new LocalDisk.UntilEnd(daemon.jobs(), () -> hasEnded);
     Ports ports =
         new Ports(
             new Ports.Settings(
@@ -83,17 +85,22 @@ final class SimControllers implements Ports.DaemonPort {
             daemon.watch(),
             Optional.<GuestRecords>of(records).filter(_ -> daemon.hasHa()),
             new GuestNotes(
-                new LocalDisk.UntilEnd(host.notes(), () -> hasEnded),
+                new LocalDisk.UntilEnd(host.notes(), () -> hasEnded) {
+                  @Override
+                  public void replace(String name, byte[] content) throws IOException {
+                    host.requireWritableDisk();
+                    super.replace(name, content);
+                  }
+                },
                 new LocalDisk.UntilEnd(untilBoot, () -> hasEnded)),
             daemon.libvirt(),
             host.files(),
             daemon.libvirt(),
             Optional.of(
-                    new Ports.Requesting(
-                        records.requests(),
-                        new LocalDisk.UntilEnd(daemon.jobs(), () -> hasEnded),
-                        new SimMoves(world, daemon, () -> hasEnded)))
-                .filter(_ -> daemon.hasHa()),
+                new Ports.Requesting(
+                    daemon.hasHa() ? records.requests() : Requests.local(jobs),
+                    jobs,
+                    new SimMoves(world, daemon, () -> hasEnded))),
             this);
     try {
       this.scheduler = new GuestScheduler(ports);
@@ -227,7 +234,7 @@ final class SimControllers implements Ports.DaemonPort {
           claims.remove(process);
           process.end();
         };
-    world.driver().ambush(host, guest);
+    world.driver().reaches(SimMoves.Step.CLAIM, host, guest);
     boolean isHeld = false;
     try {
       Leases leases = daemon.manager().leases();

@@ -774,6 +774,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     if (host.files().defined(guest).filter(it -> it.written().equals(left.written())).isEmpty()) {
       throw new IOException("the guest has just been edited here");
     }
+    host.requireWritableDisk();
     world.guest(guest).isUndefinedByDaemon(host);
     host.files().undefine(guest);
   }

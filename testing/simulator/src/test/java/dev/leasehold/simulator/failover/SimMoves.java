@@ -12,6 +12,7 @@ import dev.leasehold.libvirt.client.DomainState;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.linux.ffi.ConnectionCalls.Connection;
 import dev.leasehold.ondisk.LeaseException;
 import java.io.IOException;
 import java.time.Duration;
@@ -39,8 +40,12 @@ final class SimMoves implements GuestMoves {
     SWITCH_OVER,
     ARRIVAL,
     CLEANUP,
+    /** The guest's record names the destination of a cold move. */
+    RECORD,
     SHUTDOWN,
     EXIT,
+    /** A host claims the guest in order to start it. */
+    CLAIM,
     FETCH
   }
 
@@ -92,7 +97,8 @@ final class SimMoves implements GuestMoves {
   @Override
   public Optional<Mobility> mobility(Guest guest) {
     Vm vm = world.guest(guest.uuid());
-    world.driver().reaches(Step.PLAN, host, vm);
+    boolean hasDestination = vm.stored().flatMap(GuestRecord::destination).isPresent();
+    world.driver().reaches(hasDestination ? Step.RECORD : Step.PLAN, host, vm);
     awaitDisks(vm);
     return daemon
         .libvirt()
@@ -278,16 +284,28 @@ final class SimMoves implements GuestMoves {
 
   @Override
   public List<String> checkpoints(Guest guest) {
-    return List.of();
+    boolean isDefined = host.files().defined(guest.uuid()).isPresent();
+    return isDefined && world.guest(guest.uuid()).has(Vm.Trait.CHECKPOINT)
+        ? List.of("backup")
+        : List.of();
   }
 
   @Override
   public Optional<String> listCheckpointsOn(UUID guest, String other, List<String> checkpoints) {
-    return Optional.empty();
+    try {
+      for (String checkpoint : checkpoints) {
+        reach(Step.CLEANUP, guest);
+        at(other).host().report("libvirt lists the checkpoint " + checkpoint);
+      }
+      return Optional.empty();
+    } catch (LibvirtException e) {
+      return Optional.of("its checkpoints are lost: " + e.message());
+    }
   }
 
   @Override
-  public Optional<String> obstacleToBoot(Guest guest, GuestRecord record) {
+  public Optional<String> obstacleToBoot(Guest guest, GuestRecord record) throws LibvirtException {
+    reach(Step.PREPARATION, guest.uuid());
     return Optional.empty();
   }
 

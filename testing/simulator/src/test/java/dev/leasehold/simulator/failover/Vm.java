@@ -81,6 +81,7 @@ final class Vm {
   enum Trait {
     LOCAL_DISK,
     UNMIGRATABLE,
+    CHECKPOINT,
     /** The guest changes its memory faster than a migration copies it. */
     BUSY,
     IGNORES_SHUTDOWN,
