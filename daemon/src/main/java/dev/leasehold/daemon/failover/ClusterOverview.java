@@ -312,9 +312,10 @@ final class ClusterOverview {
             ? "its host " + WAS_RESET
             : decision.message(ports.daemon()::shown);
     Optional<String> move =
-        cluster
-            .filter(_ -> seemsToRun)
-            .flatMap(it -> it.facts().destinationOf(record))
+        scheduler
+            .destinationOf(record.uuid())
+            .or(() -> cluster.flatMap(it -> it.facts().destinationOf(record)))
+            .filter(host -> seemsToRun && !host.equalsIgnoreCase(record.run().host()))
             .map("it is being moved to host "::concat);
     return stateInReport(wasReset && seemsToRun ? GuestState.UNKNOWN : decision.state())
         .map(

@@ -5,7 +5,6 @@ import dev.leasehold.ha.record.MoveCause;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ha.record.RequestOutcome.Code;
-import dev.leasehold.run.local.RunRecord.Phase;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;

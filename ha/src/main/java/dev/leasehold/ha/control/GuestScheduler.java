@@ -29,6 +29,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.stream.Stream;
 
 /**
  * Has one {@link GuestController} for each guest that this host knows, and gives each its turn. A
@@ -573,6 +574,14 @@ public final class GuestScheduler {
     return controllers.values().stream()
         .filter(it -> it.decision().map(Decision::state).filter(states::contains).isPresent())
         .map(GuestController::name)
+        .findFirst();
+  }
+
+  /** Returns the host to which this host is moving a guest now. */
+  public Optional<String> destinationOf(UUID guest) {
+    return desk.unfinished()
+        .filter(it -> it.uuid.equals(guest))
+        .flatMap(it -> it instanceof Move move ? move.destination().stream() : Stream.empty())
         .findFirst();
   }
 

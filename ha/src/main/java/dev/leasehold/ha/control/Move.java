@@ -10,7 +10,6 @@ import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ha.record.RequestOutcome.Code;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.libvirt.leases.Guest;
-import dev.leasehold.run.local.RunRecord.Phase;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashSet;
@@ -143,6 +142,11 @@ final class Move extends Operation {
     attempt
         .filter(it -> it.hasArrived ? !it.isRecorded : phase() != Phase.ENDED)
         .ifPresent(it -> promised.merge(it.host, memory, Long::sum));
+  }
+
+  /** Returns the host of the attempt that is under way. */
+  Optional<String> destination() {
+    return attempt.filter(it -> !it.hasArrived).map(it -> it.host);
   }
 
   /** Returns the destination if the guest has died there, or has not been seen to run there. */

@@ -11,7 +11,6 @@ import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ha.record.RequestOutcome.Code;
 import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.run.local.RunRecord.Phase;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.Set;

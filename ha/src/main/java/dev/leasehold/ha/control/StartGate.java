@@ -474,13 +474,17 @@ public final class StartGate {
     }
   }
 
-  private static boolean isOutdatedBy(GuestRecord begun, GuestRecord now) {
+  private boolean isOutdatedBy(GuestRecord begun, GuestRecord now) {
     GuestRecord.End end = now.run().end();
+    boolean hasEnded = end != begun.run().end();
+    // A host that has lost its lease records the guest's last firmware state, but no end.
+    boolean isOfOtherHost =
+        now.firmware().filter(it -> !it.machine().equals(ports.settings().machine())).isPresent();
+    boolean hasNewFirmware =
+        !now.firmwareVersion().written().equals(begun.firmwareVersion().written());
     return now.isOf(begun.run().machine(), begun.run().id())
-        && end != begun.run().end()
-        && (end == GuestRecord.End.ON_PURPOSE
-            || end == GuestRecord.End.UNKNOWN
-            || !now.firmwareVersion().written().equals(begun.firmwareVersion().written()));
+        && ((hasEnded && (end == GuestRecord.End.ON_PURPOSE || end == GuestRecord.End.UNKNOWN))
+            || (hasNewFirmware && (hasEnded || isOfOtherHost)));
   }
 
   private void record(Guest guest, String disk) throws LeaseFailure {

@@ -100,7 +100,8 @@ public record FailoverFacts(
 
   /**
    * Returns the host to which a running guest is being moved. The guest's record names the
-   * destination of a cold move, and the destination of a migration says so in its offer.
+   * destination of a cold move, and the destination of a migration says so in its offer, but only
+   * after some seconds.
    */
   public Optional<String> destinationOf(GuestRecord guest) {
     return guest

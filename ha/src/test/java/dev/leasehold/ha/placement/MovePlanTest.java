@@ -37,6 +37,7 @@ class MovePlanTest {
   private final List<GuestRecord> records = new ArrayList<>();
   private final Map<String, Policy> policies = new HashMap<>();
   private final Map<String, Long> promised = new HashMap<>();
+  private final List<String> lostOn = new ArrayList<>();
   private final List<String> unconnected = new ArrayList<>();
 
   /** The hosts that lack the CD of a guest, as GUEST>HOST. */
@@ -84,7 +85,7 @@ class MovePlanTest {
     List<Offer> offers = List.of(offer(1, 500), offer(2, 100), offer(3, 70));
     MovePlan plan =
         new MovePlan(
-            new MovePlan.Choices("m1", target, Set.of(), List.of(), unconnected, way),
+            new MovePlan.Choices("m1", target, Set.of(), lostOn, unconnected, way),
             new FailoverFacts(records, offers, policies, _ -> true, _ -> 0, SampleRecords.THEN),
             promised);
     List<String> steps = new ArrayList<>();
@@ -234,6 +235,16 @@ class MovePlanTest {
     unconnected.add("kvm2");
     assertThat(plan(Way.LIVE_OR_COLD)).containsExactly("kvm3", "stays");
     unconnected.add("kvm3");
+    assertThat(plan(Way.LIVE_OR_COLD)).containsOnly("stays");
+  }
+
+  @Test
+  void aHostThatHasLostAGuestGetsNoFurtherGuestEvenIfItIsNamed() {
+    runs("a", 1);
+    runsWithoutRecord("b", 1);
+    lostOn.add("KVM2");
+    assertThat(plan(Way.LIVE)).containsOnly("kvm3");
+    target = Optional.of("kvm2");
     assertThat(plan(Way.LIVE_OR_COLD)).containsOnly("stays");
   }
 

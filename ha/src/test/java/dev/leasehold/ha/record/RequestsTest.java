@@ -110,6 +110,19 @@ class RequestsTest {
   }
 
   @Test
+  void eachCauseIsStoredAsACodeAndMakesItsClause() throws IOException {
+    List<RequestOutcome> outcomes =
+        Stream.of(MoveCause.Code.values())
+            .map(it -> MoveCause.Code.BACKUP.of().and(it.of("wéb =1\n%s", "", " ")))
+            .map(Code.STAYS.of("web")::because)
+            .toList();
+    Reply reply = new Reply(STOP.id(), outcomes, "", false);
+    requests().publish("m1", List.of(reply));
+    assertThat(requests().replyTo(STOP)).contains(reply);
+    assertThat(outcomes).allSatisfy(it -> assertThat(it.message()).doesNotContain("["));
+  }
+
+  @Test
   void eachOutcomeComesBackAsItWasWrittenAndMakesItsSentence() throws IOException {
     List<RequestOutcome> outcomes =
         Stream.of(Code.values()).map(it -> it.of("wéb =1\n%s", "", " ", "d", "e")).toList();

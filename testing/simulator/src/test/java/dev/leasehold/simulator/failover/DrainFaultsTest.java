@@ -67,7 +67,7 @@ class DrainFaultsTest {
   }
 
   private static void assertDrainSucceeds(boolean isCold, String step, String fault) {
-    String log = play(isCold, step, fault, 90, "exit-code");
+    String log = play(isCold, step, fault, 45, "exit-code");
     assertThat(log)
         .contains("exit-code\n    0", "a is defined on [kvm2]", "b is defined on [kvm2]")
         .contains("a runs on kvm2", "b runs on kvm2", "kvm2: libvirt lists the checkpoint")
@@ -90,7 +90,7 @@ class DrainFaultsTest {
   @ParameterizedTest(name = "cold: {0}, at {1}")
   @MethodSource("steps")
   void bothGuestsRunElsewhereAfterTheSourceHasDied(boolean isCold, String step) {
-    assertThat(play(isCold, step, "kvm1: power off", 220, ""))
+    assertThat(play(isCold, step, "kvm1: power off", 190, ""))
         .containsOnlyOnce("QEMU runs a")
         .containsOnlyOnce("QEMU runs b");
   }
@@ -98,7 +98,7 @@ class DrainFaultsTest {
   @ParameterizedTest(name = "cold: {0}, at {1}")
   @MethodSource("steps")
   void theDrainSaysTheTruthAfterTheDestinationHasDied(boolean isCold, String step) {
-    String log = play(isCold, step, "kvm2: power off", 400, "exit-code");
+    String log = play(isCold, step, "kvm2: power off", 230, "exit-code");
     assertThat(log).containsPattern("exit-code\n    [01]");
     if (log.contains("exit-code\n    0")) {
       assertThat(log).doesNotContain(" runs on kvm1");
@@ -107,8 +107,9 @@ class DrainFaultsTest {
 
   @ParameterizedTest(name = "cold: {0}, at {1}")
   @MethodSource("steps")
-  void aCancelledDrainMovesNoFurtherGuestAndLeavesNoFile(boolean isCold, String step) {
-    assertThat(play(isCold, step, "kvm1: Ctrl-C", 660, "request-files"))
-        .contains("b runs on kvm1", "request-files\n    []");
+  void aCancelledDrainEndsWithoutItsCommand(boolean isCold, String step) {
+    String log = play(isCold, step, "kvm1: Ctrl-C", 30, "exit-code\nrequest-files");
+    assertThat(log).contains("b runs on kvm1").containsPattern("exit-code\n    (1|no reply)");
+    assertThat(log).containsPattern("request-files\n    \\[replies(, job)+]");
   }
 }

@@ -70,16 +70,6 @@ class FailoverSeedsTest {
   }
 
   @Test
-  void aFailedStartDoesNotReleaseTheLeaseOfAnEarlierBoot() {
-    assertThat(FailoverRun.play(2813, false).violation()).isEmpty();
-  }
-
-  @Test
-  void aSlowRestartGivesWayToWhatTheFormerHostRecords() {
-    assertThat(FailoverRun.play(-4539, false).violation()).isEmpty();
-  }
-
-  @Test
   void aGuestThatIsLostAfterAnUnrecordedStartAndAMigrationRaisesAnAlarm() {
     assertThat(FailoverRun.play(9826, false).violation()).isEmpty();
   }

@@ -12,7 +12,6 @@ import dev.leasehold.libvirt.client.DomainState;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.Guest;
-import dev.leasehold.linux.ffi.ConnectionCalls.Connection;
 import dev.leasehold.ondisk.LeaseException;
 import java.io.IOException;
 import java.time.Duration;
