@@ -57,7 +57,7 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
   }
 
   private void announcePause(List<GuestRecord> guests, FailoverFacts facts) {
-    boolean _ = guests.stream().anyMatch(it -> facts.runs(it)) && host.announceLongPause();
+    boolean _ = guests.stream().anyMatch(facts::runs) && host.announceLongPause();
   }
 
   private Requester.Asked request(

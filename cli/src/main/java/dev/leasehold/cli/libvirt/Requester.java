@@ -304,16 +304,11 @@ final class Requester {
   }
 
   /** Writes a cancellation for each request that has none yet. */
-  private void cancel(List<Asked> open) throws IOException, Failure {
-    // The requests may have taken long, and so their cancellations need a later expiry.
+  private void cancel(List<Asked> open) throws IOException {
     Map<Host, Host> renewed = new HashMap<>();
     for (Asked asked : open) {
       if (asked.cancellation.isEmpty()) {
-        Host host = renewed.get(asked.host);
-        if (host == null) {
-          host = daemonOf(asked.host.name());
-          renewed.put(asked.host, host);
-        }
+        Host host = renewed.computeIfAbsent(asked.host, this::addressedAnew);
         Request cancellation =
             new Asked(host, Request.Kind.CANCEL, asked.request.id(), Optional.empty(), Set.of())
                 .request;
@@ -323,6 +318,15 @@ final class Requester {
     }
     if (!renewed.isEmpty()) {
       awaitEffect();
+    }
+  }
+
+  /** Gives the address of a daemon a later expiry, because its requests may have taken long. */
+  private Host addressedAnew(Host host) {
+    try {
+      return daemonOf(host.name());
+    } catch (IOException | Failure e) {
+      return host; // A host that is offline must not keep the others from being told.
     }
   }
 

@@ -406,7 +406,9 @@ class DrainRuns {
         """);
     beginSlowDrain(lab);
     lab.keepPage("b", "migration");
-    assertThat(lab.leasehold("a", "guests", "--json").output()).contains("moved to host labb");
+    await(
+        "the move is shown",
+        () -> lab.leasehold("a", "guests", "--json").output().contains("moved to host labb"));
     lab.sh("a", "kill -INT $(cat /run/drain.pid)");
     await("the drain has ended", () -> lab.sh("a", "cat /run/drain.out").contains("NOT empty"));
     assertThat(lab.sh("a", "cat /run/drain.out"))
