@@ -75,18 +75,19 @@ final class LiveMove extends MoveAttempt {
   private Optional<MoveCause> failure = Optional.empty();
   private boolean isFailureTemporary;
 
-  LiveMove(Move move, MovePlan.Migrate plan, GuestProcess process) throws IOException {
-    Optional<GuestRecord> own = move.readRecord().filter(it -> isOfRun(move, it));
-    // A guest that has no record could not be defined here again, so it keeps a standby definition.
-    Optional<Definition.Local> removable =
-        definitionOf(move)
-            .filter(_ -> own.isPresent() || !move.moves().isDefinedOn(move.uuid, plan.host()));
+  /**
+   * @param own the record of the process that is to migrate, if that process has one
+   */
+  LiveMove(Move move, MovePlan.Migrate plan, GuestProcess process, Optional<GuestRecord> own) {
     super(
         move,
         plan.host(),
         process,
         own.filter(_ -> offerOf(move, plan.host()).isPresent()),
-        removable);
+        // A guest without a record could not be defined here again, so its standby definition
+        // stays.
+        definitionOf(move)
+            .filter(_ -> own.isPresent() || !move.moves().isDefinedOn(move.uuid, plan.host())));
     this.record = own;
     this.overcommitment = plan.warning();
   }
@@ -170,9 +171,10 @@ final class LiveMove extends MoveAttempt {
     if (!move.await(
         "the record of the snapshots of " + name,
         RECORDED,
-        () -> (parked = parkedAs(parking::equals)).isPresent())) {
+        () -> parkedAs(parking::equals).isPresent())) {
       throw new IOException("its snapshots cannot be recorded; see \"leasehold status\"");
     }
+    parked = parkedAs(parking::equals);
     return Phase.FORGETTING_SNAPSHOTS;
   }
 
@@ -232,7 +234,8 @@ final class LiveMove extends MoveAttempt {
   }
 
   private Phase forgetSnapshots() throws IOException {
-    move.moves().forgetSnapshots(move.guest, parked.orElseThrow());
+    GuestArchive archive = parked.orElseThrow(() -> new IOException("its record has just changed"));
+    move.moves().forgetSnapshots(move.guest, archive);
     return Phase.CHECKING;
   }
 

@@ -4,6 +4,7 @@ package dev.leasehold.ha.control;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.ha.placement.MovePlan;
+import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.MoveCause;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
@@ -244,7 +245,10 @@ final class Move extends Operation {
     }
     return switch (step) {
       case MovePlan.Stay stay -> stays(stay.cause());
-      case MovePlan.Migrate plan -> make(new LiveMove(this, plan, process.get()));
+      case MovePlan.Migrate plan -> {
+        Optional<GuestRecord> own = readRecord().filter(it -> MoveAttempt.isOfRun(this, it));
+        yield make(new LiveMove(this, plan, process.get(), own));
+      }
       case MovePlan.MoveCold plan -> make(new ColdMove(this, plan, process.get()));
     };
   }
