@@ -6,6 +6,7 @@ import dev.leasehold.cli.view.View;
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
@@ -84,6 +85,7 @@ final class WarmUpCommand extends Subcommand {
         new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);
     Terminal quiet = new Terminal(nowhere, nowhere, true);
     CompletableFuture<Void> daemon = start(() -> useDaemon(quiet));
+    CompletableFuture<Void> migration = start(() -> migrate(terminal));
     // The script cannot be executed, so "leasehold run" returns instead of replacing this process.
     int _ = Main.run(List.of("run", "--disk", disk, "--", script()), quiet);
     List<Disk> disks = List.of(new Disk(disk, DiskMode.EXCLUSIVE, Disk.fileAt(disk)));
@@ -99,6 +101,7 @@ final class WarmUpCommand extends Subcommand {
     parseConfiguration();
     var _ = SystemProgram.REAL.run("true"); // "check" and "setup" run systemctl.
     daemon.join();
+    migration.join();
     return ExitCode.OK.number();
   }
 
@@ -124,6 +127,17 @@ final class WarmUpCommand extends Subcommand {
       var _ = ConfigFiles.of(file, ConfFile.empty("empty")).config();
     } catch (ConfException e) {
       throw new Failure(ExitCode.INTERNAL, "warm-up: " + e.message(), e);
+    }
+  }
+
+  /** A failure is only reported, because the cache is of use without a migration, too. */
+  private static void migrate(Terminal terminal) {
+    try {
+      OwnDirectory.make(StateDirectory.path());
+      MigrationWarmUp.play(
+          Files.createTempDirectory(StateDirectory.path(), "migration").toAbsolutePath());
+    } catch (IOException | ConfException | LeaseFailure | Failure e) {
+      terminal.printError("warm-up: the migration has failed: " + Reason.of(e));
     }
   }
 

@@ -185,7 +185,7 @@ class DiskSafetyTest {
   /** This test is in this class because hosts of its own would add minutes to each build. */
   @Test
   @Order(1) // The page then has only this test's guest.
-  void cockpitMigratesAGuestOnlyWithAdministrativeAccess() throws Exception {
+  void cockpitMovesStopsAndStartsAGuestOnlyWithAdministrativeAccess() throws Exception {
     Needs.programs("chromium", "systemd-socket-activate");
     hosts.configure("restart_guests", "all");
     PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "clicked", PLAIN);
@@ -206,6 +206,15 @@ class DiskSafetyTest {
       assertThat(cockpit.awaitText(".job:not([data-state=running])", "Migrate clicked"))
           .contains("Migrate clicked: done");
       cockpit.awaitText("[data-guest=clicked]", "kvm2");
+
+      cockpit.click("[data-guest=clicked] [data-action=stop]");
+      cockpit.click("dialog [data-action=confirm]");
+      cockpit.awaitText("body", "Stop clicked: done");
+      assertThat(guest.stateOn(kvm2)).isEqualTo("shut off");
+
+      cockpit.click("[data-guest=clicked] [data-action=start]");
+      cockpit.click("dialog [data-action=confirm]");
+      cockpit.awaitText("body", "Start clicked: done");
     }
 
     guest.write(kvm2);
