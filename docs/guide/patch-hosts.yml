@@ -2,6 +2,7 @@
 #
 #     ansible-playbook -i INVENTORY patch-hosts.yml
 #
+# The inventory must list the hosts in the group "kvm".
 # The first failure ends the play, and its host may stay drained. Remove the cause, run
 # "leasehold drain HOST --end --bring-back", and start again.
 - hosts: kvm
@@ -13,6 +14,10 @@
     report: "{{ (status.stdout | default('{}', true) | from_json).report | default({}, true) }}"
     problems: "{{ report.problems | default([]) | map(attribute='kind') | list }}"
   tasks:
+    # The next task would retry for ten minutes on a host that Ansible cannot use.
+    - name: Reach the host
+      ansible.builtin.ping:
+
     - name: Wait until the cluster can lose any one host
       ansible.builtin.command: leasehold status --json
       register: status

@@ -174,10 +174,8 @@ final class KeyPart {
           } else {
             tell.accept(
                 missing
-                    + "If root cannot log in to %s from here, paste what \"leasehold key export\" prints there into \"leasehold key import\". "
-                        .formatted(host)
-                    + "Or run here: "
-                    + ClusterKey.FETCH.replace("HOST", host));
+                    + "Carry it from a machine that can log in to both hosts, and then repeat this setup: ssh root@%s leasehold key export | ssh root@%s leasehold key import"
+                        .formatted(host, site.machine().name()));
           }
         });
   }

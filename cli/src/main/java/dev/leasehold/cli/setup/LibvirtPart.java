@@ -123,7 +123,7 @@ final class LibvirtPart {
   static void requireTogether(LeaseholdConfig config, Path directory, Terminal terminal)
       throws Failure {
     terminal.progress(
-        "checking whether other hosts still use this host's previous lease directory");
+        "checking that this host leaves no other lease store behind");
     HostSystem host = HostPorts.system();
     KnownStore next = KnownStore.at(host, new StoreAddress(directory.toString()));
     try {
@@ -178,7 +178,7 @@ final class LibvirtPart {
     // The daemon may have been started before the directory was set, by hand or by a failed setup.
     if (moved || plan.restartsDaemon() || !service("is-active") || !DaemonInquiry.uses(leases)) {
       plan.step(
-          "the daemon is started",
+          service("is-active") ? "the daemon is restarted" : "the daemon is started",
           _ -> {
             site.takeSettings();
             programs.runOrFail("systemctl", "restart", SERVICE);

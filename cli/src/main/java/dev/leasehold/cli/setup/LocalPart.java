@@ -62,7 +62,7 @@ final class LocalPart {
     }
     for (String directory : proposed) {
       String question =
-          "%s looks local, so its guests could run without the shared storage.\nIs it certain that no other host reaches its files, or has a replica that it could start? [y/N] "
+          "%s looks local, so its guests could run without the shared storage.\nAnswer yes only if no other host can reach its files or a replica of them. Is it local? [y/N] "
               .formatted(Printable.line(directory));
       if (directory.matches("\\S+")
           && confirmed.stream().noneMatch(Path.of(directory)::startsWith)

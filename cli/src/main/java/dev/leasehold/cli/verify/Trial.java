@@ -164,7 +164,8 @@ record Trial(
         hosts == 1
             ? "No problem was found, as far as one host can see. Run it on two hosts at the same"
                 + " time, with --hosts 2, before you rely on it."
-            : "Safe for leases, as far as " + hosts + " hosts could see.";
+            : "Safe for leases, if each of the %d hosts says so. A host sees only its own reads."
+.formatted(hosts);
     return verdict + results.stall.map(Trial::caveat).orElse("");
   }
 

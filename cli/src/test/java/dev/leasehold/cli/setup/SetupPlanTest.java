@@ -173,7 +173,7 @@ class SetupPlanTest {
     assertThat(plan.toDo())
         .singleElement()
         .asString()
-        .endsWith("run here: ssh kvm1 leasehold key export | leasehold key import");
+        .endsWith("ssh root@kvm1 leasehold key export | ssh root@kvm2 leasehold key import");
 
     assertThat(kvm2.machine.keyFile()).doesNotExist();
     assertThat(kvm2.hasHa()).isFalse();
