@@ -74,8 +74,8 @@ public final class RetireCommand extends Subcommand {
   }
 
   private static final String OWN_SSH_KEYS =
-      "Its ssh key for migrations no longer logs in. If you have given it other logins, remove them"
-          + " from /root/.ssh/authorized_keys on each host first.\n";
+      "The hosts now remove its ssh key for migrations. If you have given it other logins, remove"
+          + " them from /root/.ssh/authorized_keys on each host, before you change the key.\n";
 
   @Option(names = "--lease-dir", paramLabel = "DIR", description = LeaseDirectories.OPTION_HELP)
   Optional<String> leaseDir = Optional.empty();

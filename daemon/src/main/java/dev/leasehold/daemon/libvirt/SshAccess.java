@@ -32,11 +32,18 @@ final class SshAccess {
   /** The beginning of each of our lines in {@code authorized_keys}, as the program knows it too. */
   private static final String MARK = "restrict,command=\"" + PROGRAM + " serve ";
 
+  /**
+   * The file whose time says when the logins were last found up to date. The forced command refuses
+   * all logins if that was five minutes ago, or before the last boot.
+   */
+  private static final String CHECKED = "ssh-logins-checked";
+
   private static final Duration RESEAL_AFTER = SshKeys.LIFETIME.dividedBy(6);
 
   private final String host;
   private final Path rootsDirectory;
   private final Path sshdDirectory;
+  private final Path runtimeDirectory;
   private final SystemProgram program;
   private volatile Optional<SshKeys> published = Optional.empty();
   private List<String> sealedWith = List.of();
@@ -46,10 +53,16 @@ final class SshAccess {
    *
    * @param program runs {@link SshKeys#PROGRAM} with the arguments that it gets
    */
-  SshAccess(String host, Path rootsDirectory, Path sshdDirectory, SystemProgram program) {
+  SshAccess(
+      String host,
+      Path rootsDirectory,
+      Path sshdDirectory,
+      Path runtimeDirectory,
+      SystemProgram program) {
     this.host = host;
     this.rootsDirectory = rootsDirectory;
     this.sshdDirectory = sshdDirectory;
+    this.runtimeDirectory = runtimeDirectory;
     this.program = program;
   }
 
@@ -63,7 +76,8 @@ final class SshAccess {
           return SystemProgram.within(60).run(command.toArray(String[]::new));
         };
     Path home = Path.of(System.getProperty("user.home"));
-    return new SshAccess(host, home.resolve(".ssh"), Path.of("/etc/ssh"), outsideSandbox);
+    return new SshAccess(
+        host, home.resolve(".ssh"), Path.of("/etc/ssh"), Path.of("/run/leasehold"), outsideSandbox);
   }
 
   /** The keys for this host's record; empty until it has some. Does not block. */
@@ -82,7 +96,8 @@ final class SshAccess {
    * Brings this host's key, and what it knows of the other hosts, up to date.
    *
    * @param members what the records of the members say, which may be forged; empty if they have not
-   *     been read yet. The other hosts then keep their logins, as across a restart of the daemon
+   *     been read yet. The other hosts then keep their logins for a while, as across a restart of
+   *     the daemon
    */
   void update(ClusterKey key, Optional<List<SshKeys>> members, Instant now) throws IOException {
     String loginKey = loginKey(key.ids().getFirst());
@@ -110,6 +125,7 @@ final class SshAccess {
       }
     }
     replace("admit", admitted(), List.copyOf(logins.values()));
+    Files.writeString(runtimeDirectory.resolve(CHECKED), now + "\n");
     replace("know", knownBefore, List.copyOf(known.values()));
     byte[] text = loginKeys.toString().getBytes(StandardCharsets.UTF_8);
     SshKeys _ = publish(key, loginKey, UUID.nameUUIDFromBytes(text).toString(), now);

@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.SshKeys;
@@ -9,6 +10,7 @@ import dev.leasehold.linux.SystemProgram;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -42,6 +44,7 @@ class SshAccessTest {
     access =
         new SshAccess(
             "kvm1",
+            directory,
             directory,
             directory,
             arguments -> {
@@ -114,6 +117,38 @@ class SshAccessTest {
   }
 
   @Test
+  void aLoginEndsIfTheDaemonCannotKeepTheLoginsUpToDate() throws IOException {
+    update(key, NOW, kvm2);
+    Path checked = directory.resolve("ssh-logins-checked");
+    Files.setLastModifiedTime(
+        checked, FileTime.from(Files.getLastModifiedTime(checked).toInstant().minusSeconds(360)));
+    assertThat(logIn("virt-ssh-helper")).as("while no daemon runs").isEmpty();
+
+    access.update(key, Optional.empty(), NOW);
+    assertThat(logIn("virt-ssh-helper")).as("while the store shows no record").isEmpty();
+
+    program("mv", "exit 1");
+    assertThatIOException().isThrownBy(() -> update(key, NOW));
+    assertThat(logIn("virt-ssh-helper")).as("while its line cannot be removed").isEmpty();
+
+    update(key, NOW, kvm2);
+    assertThat(logIn("virt-ssh-helper")).isPresent();
+    Files.delete(checked);
+    assertThat(logIn("virt-ssh-helper")).as("after a boot").isEmpty();
+  }
+
+  @Test
+  void aKeyThatAnotherProgramAddsMeanwhileIsNotLost() throws IOException {
+    update(key, NOW);
+    program("sync", "echo ssh-rsa ADDED >>" + authorized);
+    assertThatIOException().isThrownBy(() -> update(key, NOW, kvm2));
+
+    Files.delete(directory.resolve("sync"));
+    update(key, NOW, kvm2);
+    assertThat(authorized).content().contains(ADMIN, "ADDED", "LOGIN2");
+  }
+
+  @Test
   void aNewClusterKeyBringsANewLoginKey() throws IOException {
     update(key, NOW, kvm2);
     String before = access.published().orElseThrow().loginKey();
@@ -156,6 +191,7 @@ class SshAccessTest {
         Stream.of(
             "env",
             "PATH=" + directory + ":/usr/bin:/bin",
+            "LEASEHOLD_RUNTIME_DIR=" + directory,
             "LEASEHOLD_SSH_DIR=" + directory,
             "LEASEHOLD_SSH_CLUSTER_KEY=" + directory.resolve("cluster.key"),
             "SSH_ORIGINAL_COMMAND=" + original,
