@@ -16,7 +16,7 @@ import java.util.Optional;
 /**
  * Records the definition of a guest that {@linkplain GuestRecord#hasRun has not run}, so that
  * another host can fetch the guest if this one dies. Of several hosts that define such a guest, one
- * keeps the record, and the others only compare its disks with theirs.
+ * keeps the record, and the others only object to it if they may have more of the guest.
  *
  * <p>{@link #record} blocks on storage, and only one task at a time may call it.
  */
@@ -33,7 +33,9 @@ final class DefinitionRecorder {
 
   private volatile Optional<String> definedAs = Optional.empty();
   private Optional<Long> notBefore = Optional.empty();
-  private Optional<Inputs> recorded = Optional.empty();
+
+  /** The inputs of the last call that has left nothing to do, so that no disk is touched again. */
+  private Optional<Inputs> compared = Optional.empty();
 
   private record Inputs(
       Optional<GuestRecord> record, Optional<StopRecorder.DefinitionVersion> definition) {}
@@ -84,27 +86,28 @@ final class DefinitionRecorder {
             .definitions()
             .find(ledger.uuid(), name.get())
             .filter(it -> !leftovers.has(ports.settings().machine(), it))
-            .filter(it -> !isNameTaken(it.name(), snapshot.get()));
+            .filter(it -> !isNameTaken(it, snapshot.get()));
     Optional<GuestRecord> listed = known.filter(GuestRecord::isListed);
-    if (listed.isPresent() && !isOwn(listed.get())) {
-      objectTo(listed.get(), defined);
-      return;
-    }
     if (defined.isPresent() && listed.filter(it -> it.guest().unfit().isPresent()).isPresent()) {
-      return; // Only a run or a deletion ends another host's objection.
+      return; // Only a run or a deletion ends an objection.
     }
     Optional<StopRecorder.DefinitionVersion> version =
         defined.map(it -> StopRecorder.DefinitionVersion.of(it, ports));
-    if (recorded.equals(Optional.of(new Inputs(known, version)))) {
+    if (compared.equals(Optional.of(new Inputs(known, version)))) {
+      return;
+    }
+    Member me = snapshot.get().hosts().me();
+    if (listed.isPresent() && !isOwn(listed.get())) {
+      if (defined.isPresent() && agreesWith(listed.get(), defined.get(), me)) {
+        compared = Optional.of(new Inputs(known, version));
+      }
       return;
     }
     Optional<RecordWithArchive> next =
-        defined.isPresent()
-            ? describe(known, defined.get(), snapshot.get().hosts().me())
-            : Optional.empty();
+        defined.isPresent() ? describe(known, defined.get(), me) : Optional.empty();
     if (next.isPresent()) {
       if (ledger.exclusively(() -> write(known, next.get()))) {
-        recorded = Optional.of(new Inputs(next.map(RecordWithArchive::record), version));
+        compared = Optional.of(new Inputs(next.map(RecordWithArchive::record), version));
       }
     } else if (listed.filter(it -> !isUnchanged(it, defined)).isPresent()) {
       boolean _ = ledger.replace(listed.get(), deleted(listed.get()));
@@ -112,19 +115,34 @@ final class DefinitionRecorder {
   }
 
   /**
-   * Keeps all hosts from starting a guest by another host's definition, if this host defines it
-   * with a disk that the other lacks. One of the two may name a backing file of the other's disk.
+   * Compares this host's definition with another host's record, and objects to that record if this
+   * host may have more of the guest. A disk that only this host names may be an overlay of a
+   * recorded disk, and firmware state on this host may be the only key to an encrypted disk.
+   *
+   * @return false after an objection, and while this host lacks the guest's storage
    */
-  private void objectTo(GuestRecord other, Optional<Definition.Local> defined) throws IOException {
-    GuestRecord.Traits guest = other.guest();
-    if (guest.unfit().isEmpty()
-        && defined.filter(it -> !guest.disks().containsAll(it.disks())).isPresent()) {
-      UnfitReason why =
-          UnfitReason.ofDisk(
-              "host %s defines it with other disks than host %s"
-                  .formatted(ports.settings().name(), other.run().host()));
-      boolean _ = ledger.replace(other, other.with(guest.withUnfit(Optional.of(why))));
+  private boolean agreesWith(GuestRecord other, Definition.Local defined, Member me)
+      throws IOException {
+    String here = ports.settings().name();
+    if (!other.guest().disks().containsAll(defined.disks())) {
+      objectTo(
+          other,
+          "host %s defines it with other disks than host %s".formatted(here, other.run().host()));
+      return false;
     }
+    Optional<String> bound =
+        describe(Optional.empty(), defined, me).map(it -> it.record().guest().bound());
+    if (bound.filter(it -> !it.isEmpty()).isPresent()) {
+      objectTo(other, "host %s defines it too, with %s".formatted(here, bound.get()));
+      return false;
+    }
+    return bound.isPresent();
+  }
+
+  /** Keeps all hosts from starting or fetching a guest by its record. */
+  private void objectTo(GuestRecord other, String cause) throws IOException {
+    GuestRecord.Traits unfit = other.guest().withUnfit(Optional.of(UnfitReason.ofDisk(cause)));
+    boolean _ = ledger.replace(other, other.with(unfit));
   }
 
   private boolean isFirstRecordDue() {
@@ -135,13 +153,18 @@ final class DefinitionRecorder {
   /**
    * Whether the name stands for another guest of the cluster. A playbook may define one name on
    * several hosts, each time with another UUID. The name then goes to the guest that has run, or
-   * else to the lowest UUID.
+   * else to the lowest UUID. If the disks differ too, both guests are recorded, so that a command
+   * asks for the UUID and does not boot the wrong image.
    */
-  private boolean isNameTaken(String name, ClusterSnapshot snapshot) {
+  private boolean isNameTaken(Definition.Local defined, ClusterSnapshot snapshot) {
     return snapshot.facts().records().stream()
-        .filter(it -> it.isListed() && it.guest().name().equals(name))
+        .filter(it -> it.isListed() && it.guest().name().equals(defined.name()))
         .filter(it -> !it.uuid().equals(ledger.uuid()))
-        .anyMatch(it -> it.hasRun() || it.uuid().compareTo(ledger.uuid()) < 0);
+        .anyMatch(
+            it ->
+                it.hasRun()
+                    || (it.uuid().compareTo(ledger.uuid()) < 0
+                        && it.guest().disks().equals(defined.disks())));
   }
 
   /** Whether a record has this very definition, so that at most its storage is away. */

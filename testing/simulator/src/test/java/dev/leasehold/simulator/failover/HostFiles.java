@@ -181,11 +181,17 @@ final class HostFiles implements LocalDefinitions {
                         .packed()));
   }
 
-  private static GuestRecord described(GuestRecord unrun, SimDefinition defined) {
+  private GuestRecord described(GuestRecord unrun, SimDefinition defined) {
     GuestRecord.Traits guest =
         GuestRecord.Traits.of(
             unrun.uuid(), defined.name(), defined.memory(), defined.guest().diskNames());
-    return unrun.with(guest.defined(defined.name(), unrun.guest().definition())).withoutHa();
+    String bound = firmwareOf(unrun.uuid()).isEmpty() ? "" : "firmware state that is not recorded";
+    return unrun
+        .with(
+            guest
+                .defined(defined.name(), unrun.guest().definition())
+                .examined(guest.memory(), guest.identities(), bound))
+        .withoutHa();
   }
 
   @Override
