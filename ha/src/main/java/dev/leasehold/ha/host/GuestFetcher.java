@@ -96,9 +96,14 @@ record GuestFetcher(
   Definition.Local define(
       RecordWithArchive kept, boolean isItsHostAlive, Instant now, Consumer<String> notice)
       throws IOException {
-    String xml = StartPlan.persistentIn(kept.archive()).orElseThrow();
     GuestRecord record = kept.record();
     String name = record.guest().name();
+    String xml =
+        StartPlan.persistentToFetch(
+            kept,
+            Path.of(config.diskLeaseDir()),
+            MediaProbe.OF_THIS_HOST,
+            it -> notice.accept("guest %s: %s".formatted(name, it)));
     Destination here = new Destination(libvirt);
     Destination.activateVolumes(record);
     here.refreshPools(xml);

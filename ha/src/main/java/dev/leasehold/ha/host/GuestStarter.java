@@ -65,9 +65,6 @@ public record GuestStarter(
   /** How long to wait for a QEMU to exit after it was killed because its start hung. */
   private static final Duration EXIT = Duration.ofSeconds(10);
 
-  /** The time limit for a CD leaves room for a share that is mounted on demand. */
-  private static final MediaProbe MEDIA = new MediaProbe(Duration.ofSeconds(15));
-
   private static final int SIGKILL = 9;
 
   @Override
@@ -209,7 +206,8 @@ public record GuestStarter(
     Domain domain = StartPlan.interpret(wanted);
     DiskIdentities here = new DiskIdentities(leases());
     return new AdaptedDefinition(wanted)
-        .withoutFaultyMedia(it -> here.faultOfMedium(it.name(), domain, List.of(), true, MEDIA))
+        .withoutFaultyMedia(
+            it -> here.faultOfMedium(it.name(), domain, List.of(), true, MediaProbe.OF_THIS_HOST))
         .withFreePorts(new HostInventory()::hasListener);
   }
 
@@ -252,7 +250,7 @@ public record GuestStarter(
     Optional<DomainXml> edited = newerDefinition(record, isSameHost, lostAt);
     StartPlan plan =
         how == RebootStart.CREATE
-            ? StartPlan.of(kept, isSameHost, leases(), edited, MEDIA)
+            ? StartPlan.of(kept, isSameHost, leases(), edited, MediaProbe.OF_THIS_HOST)
             : StartPlan.withoutMedia(kept, leases());
     HostInventory inventory = new HostInventory();
     Optional<FailoverObstacle> obstacle =

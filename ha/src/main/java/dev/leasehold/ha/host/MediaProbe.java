@@ -28,6 +28,9 @@ final class MediaProbe {
     }
   }
 
+  /** The probe for all starts. Its time limit leaves room for a share that is mounted on demand. */
+  static final MediaProbe OF_THIS_HOST = new MediaProbe(Duration.ofSeconds(15));
+
   private final Duration limit;
   private final Examinations examinations = new Examinations();
 

@@ -2,6 +2,7 @@
 package dev.leasehold.ha.host;
 
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.ha.host.MediaProbe.Fault;
 import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.GuestArchive;
@@ -18,6 +19,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /**
  * How this host would start a lost guest. Making a plan changes nothing, so the failover check and
@@ -154,6 +156,33 @@ public record StartPlan(
     return archive
         .xml(GuestArchive.DEFINED)
         .map(it -> DomainXml.withoutImpliedParts(new String(it, StandardCharsets.UTF_8)));
+  }
+
+  /**
+   * Returns the persistent definition for a host that fetches a stopped guest. As in a failover, it
+   * loses a CD whose path leads to another medium on this host, such as the cloud-init data of
+   * another guest. An image on shared storage stays, because the guest's last host sees it too.
+   *
+   * @param notice takes a clause for each drive that is emptied
+   */
+  static String persistentToFetch(
+      GuestStore.RecordWithArchive kept, Path leases, MediaProbe probe, Consumer<String> notice)
+      throws IOException {
+    String text = persistentIn(kept.archive()).orElseThrow(StartPlan::damaged);
+    DomainXml xml =
+        DomainXml.parse(text.getBytes(StandardCharsets.UTF_8)).orElseThrow(StartPlan::damaged);
+    Domain domain = interpret(xml);
+    DiskIdentities here = new DiskIdentities(leases);
+    List<DiskIdentity> had = kept.record().guest().identities();
+    AdaptedDefinition fetched =
+        new AdaptedDefinition(xml)
+            .withoutFaultyMedia(
+                medium ->
+                    here.faultOfMedium(medium.name(), domain, had, false, probe)
+                        .filter(Fault.OTHER_MEDIUM::equals)
+                        .filter(_ -> Sharing.ofFile(medium.name()) != Sharing.SHARED));
+    fetched.leftOut().forEach(notice);
+    return fetched.leftOut().isEmpty() ? text : fetched.xml().text();
   }
 
   private static DomainXml running(GuestArchive archive) throws IOException {

@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -103,6 +104,22 @@ class StartPlanTest {
     assertThat(plan().xml()).contains("'sda'").doesNotContain("seed.iso");
     assertThat(plan().ejects()).isTrue();
     assertThat(plan().persistent()).as("the missing CD may come back").contains(xml);
+  }
+
+  @Test
+  void aFetchedDefinitionLosesAnotherMediumAndKeepsAMissingOne() throws IOException {
+    List<String> notices = new ArrayList<>();
+    MediaProbe probe = new MediaProbe(Duration.ofMinutes(5));
+    assertThat(StartPlan.persistentToFetch(kept, top, probe, notices::add)).isEqualTo(xml);
+    Files.delete(iso);
+    assertThat(StartPlan.persistentToFetch(kept, top, probe, notices::add)).isEqualTo(xml);
+    assertThat(notices).isEmpty();
+
+    Files.writeString(iso, "dns");
+    assertThat(StartPlan.persistentToFetch(kept, top, probe, notices::add))
+        .contains("'sda'")
+        .doesNotContain("seed.iso");
+    assertThat(notices).hasSize(1);
   }
 
   @Test
