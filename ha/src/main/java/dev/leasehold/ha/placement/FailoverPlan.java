@@ -12,7 +12,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
+import java.util.function.ToIntFunction;
 
 /**
  * One host's view of the {@link Placement} of the guests that are lost. It makes a failover end as
@@ -33,6 +35,7 @@ public final class FailoverPlan {
   public record Precedence(String host, int turns) {}
 
   private final Placement placement;
+  private final ToIntFunction<String> rank;
   private final Map<UUID, Precedence> precedences = new HashMap<>();
 
   /** The guests whose target is this host. */
@@ -45,6 +48,9 @@ public final class FailoverPlan {
    */
   public FailoverPlan(FailoverFacts facts, List<GuestRecord> lost, String machine) {
     this.placement = new Placement(facts);
+    // Ranking matches patterns, which is slow.
+    Map<String, Integer> ranks = new ConcurrentHashMap<>();
+    this.rank = name -> ranks.computeIfAbsent(name, facts.rank()::applyAsInt);
     Placement.Round round = placement.newRound();
     round.reserveUnpublished(Map.of());
     for (GuestRecord guest : lost.stream().sorted(FailoverFacts.order(facts.rank())).toList()) {
@@ -92,7 +98,8 @@ public final class FailoverPlan {
 
   /**
    * Whether a guest whose target is not this host would take memory that this host keeps for its
-   * own part of the plan.
+   * own part of the plan. Nothing is kept for a later group of {@code restart_first}, because the
+   * guest needs that memory if its target fails to start it.
    *
    * @param room the free memory of this host, in MiB
    * @param waits whether a guest still waits, and may yet be started here
@@ -101,7 +108,12 @@ public final class FailoverPlan {
     if (own.stream().anyMatch(it -> it.uuid().equals(guest.uuid()))) {
       return false;
     }
-    List<GuestRecord> expected = own.stream().filter(waits).toList();
+    int group = rank.applyAsInt(guest.guest().name());
+    List<GuestRecord> expected =
+        own.stream()
+            .filter(waits)
+            .filter(it -> rank.applyAsInt(it.guest().name()) <= group)
+            .toList();
     long reserved = expected.stream().mapToLong(it -> it.guest().memory()).sum();
     return (reserved > 0 && guest.guest().memory() > Math.max(0, room - reserved))
         || (hasHugePages(guest) && expected.stream().anyMatch(this::hasHugePages));
