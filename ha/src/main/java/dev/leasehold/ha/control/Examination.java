@@ -15,6 +15,7 @@ import java.util.stream.Stream;
  * by the snapshot alone, which may be some seconds old. Immutable.
  *
  * @param at when the reading began, by the boot-time clock
+ * @param endedAt when the reading ended
  * @param record the record that was examined
  * @param isTakenInHand whether an administrator has undefined the guest on this host, which is its
  *     last one, or has given it another name or other disks
@@ -24,6 +25,7 @@ import java.util.stream.Stream;
  */
 public record Examination(
     long at,
+    long endedAt,
     Optional<GuestRecord> record,
     RecordFile file,
     Policies policies,
@@ -32,7 +34,7 @@ public record Examination(
     Optional<GuestRecord> arrived,
     Optional<String> fault) {
 
-  /** After this time, a guest that still waits is examined again. */
+  /** This long after the end of its examination, a guest that still waits is examined again. */
   static final Duration FRESH = Duration.ofSeconds(3);
 
   /** The outcome of reading a guest's record. */
@@ -68,8 +70,11 @@ public record Examination(
     return fault.isPresent() || file == RecordFile.LOCKED;
   }
 
-  /** Whether this examination is too old to decide a start. */
+  /**
+   * Whether this examination is too old to decide a start. Its age counts from its end, because on
+   * slow storage the reading itself takes longer than {@link #FRESH}.
+   */
   boolean isStale(GuestView.Host host) {
-    return host.isOver(at, FRESH);
+    return host.isOver(endedAt, FRESH);
   }
 }

@@ -33,7 +33,7 @@ record Examiner(Ports ports, GuestLedger ledger) {
         ports.reportBug("the examination of guest " + ledger.uuid(), bug);
       }
       return new Examination(
-          at,
+          at, ports.nanos(),
           stopped.or(ledger::record),
           Examination.RecordFile.READ,
           Examination.Policies.DEFAULT,
@@ -49,12 +49,13 @@ record Examiner(Ports ports, GuestLedger ledger) {
         definedDisks(run)
             .filter(it -> Set.copyOf(it).equals(Set.copyOf(run.guest().disks())))
             .isEmpty();
+    LeaseEvidence leases = LeaseEvidence.read(run, hosts, ports.cluster());
     return new Examination(
-        at,
+        at, ports.nanos(),
         Optional.of(run),
         Examination.RecordFile.READ,
         Examination.Policies.DEFAULT,
-        LeaseEvidence.read(run, hosts, ports.cluster()),
+        leases,
         isTakenInHand,
         Optional.empty(),
         Optional.empty());
@@ -75,7 +76,7 @@ record Examiner(Ports ports, GuestLedger ledger) {
     }
     if (stored.isEmpty()) {
       return new Examination(
-          at,
+          at, ports.nanos(),
           stored,
           file,
           Examination.Policies.DEFAULT,
@@ -93,15 +94,10 @@ record Examiner(Ports ports, GuestLedger ledger) {
     LeaseEvidence leases = LeaseEvidence.read(record, hosts, ports.cluster());
     boolean mayHaveMigrated =
         !leases.coversAll(record) && !record.tried() && record.run().end() != End.ON_PURPOSE;
+    boolean isTakenInHand = leases.liveSuccessors().isEmpty() && isTakenInHand(record);
+    Optional<GuestRecord> arrived = mayHaveMigrated ? arrived(record, hosts) : Optional.empty();
     return new Examination(
-        at,
-        stored,
-        file,
-        policies,
-        leases,
-        leases.liveSuccessors().isEmpty() && isTakenInHand(record),
-        mayHaveMigrated ? arrived(record, hosts) : Optional.empty(),
-        Optional.empty());
+        at, ports.nanos(), stored, file, policies, leases, isTakenInHand, arrived, Optional.empty());
   }
 
   /** See {@link Examination#arrived}. */

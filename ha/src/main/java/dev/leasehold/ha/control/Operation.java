@@ -153,7 +153,7 @@ abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Start,
   final boolean await(String what, Duration limit, Condition condition) throws IOException {
     long since = ports.nanos();
     while (true) {
-      proceed(what.isEmpty() ? "" : "waiting for " + what);
+      proceed(progress); // A condition that holds at once is not shown as a wait.
       try {
         boolean holds = condition.holds();
         if (holds || isOver(since, limit)) {
@@ -164,6 +164,7 @@ abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Start,
           throw e;
         }
       }
+      proceed(what.isEmpty() ? "" : "waiting for " + what);
       ports.tasks().sleep(POLL);
     }
   }

@@ -403,7 +403,7 @@ class GuestMachineTest {
               LeaseEvidence.LaterUse.UNKNOWN));
     }
     return new Examination(
-        nanos,
+        nanos, nanos,
         Optional.of(run),
         Examination.RecordFile.READ,
         Examination.Policies.DEFAULT,

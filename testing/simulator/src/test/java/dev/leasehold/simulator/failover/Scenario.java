@@ -409,6 +409,7 @@ public final class Scenario implements World.Driver {
       case "shuts down" -> host.daemon().orElseThrow().shutDown();
       case "freezes" -> host.freeze(3600 * World.SECOND);
       case "loses the storage" -> world.disk().takeDown(host.id(), DiskFaults.Outage.FAILS);
+      case "slows the storage down" -> world.faults().slowDown(2 * World.SECOND, 2 * World.SECOND);
       case "has the storage again" -> world.disk().bringUp(host.id());
       case "daemon restarts" -> host.daemon().orElseThrow().restartControllers(2 * World.SECOND);
       case "daemon stops for a minute" ->
