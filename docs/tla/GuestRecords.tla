@@ -52,15 +52,17 @@ Below(a, b) ==
 
 Highest(records) == {r \in records : \A other \in records : ~Below(r, other)}
 
-(* A record has a version, and two fields that only the invariants read: "stops" counts the stops on
+(* "saved" says that a record has the last firmware state of its run.
+   A record also has a version, and two fields that only the invariants read: "stops" counts the stops on
    purpose from which it derives, and "first" says that its epoch was begun by a host that had found
    no record of its own run. *)
 Opening(epoch, rank) ==
-  [epoch |-> epoch, rank |-> rank, revision |-> 0, kind |-> Running, stops |-> 0, first |-> TRUE]
+  [epoch |-> epoch, rank |-> rank, revision |-> 0, kind |-> Running, stops |-> 0, first |-> TRUE,
+   saved |-> FALSE]
 
 (* A stop on purpose leaps over every revision that other amendments can reach. *)
 Amended(r, kind) ==
-  [epoch |-> r.epoch, rank |-> r.rank, kind |-> kind, first |-> r.first,
+  [epoch |-> r.epoch, rank |-> r.rank, kind |-> kind, first |-> r.first, saved |-> r.saved,
    revision |-> r.revision + IF kind = Stopped /\ Has("a stop leaps") THEN Writes ELSE 1,
    stops |-> r.stops + IF kind = Stopped THEN 1 ELSE 0]
 
@@ -76,6 +78,11 @@ Accepted(s, memory) ==
      /\ \A name \in s.damaged : name.epoch < r.epoch
      /\ Has("remember") => ~Below(r, memory)
      /\ Has("obey marks") => \A mark \in s.marks : ~Below(r, mark)}
+
+(* Whether a host that accepts a record gets the last firmware state of its run, from any file. *)
+HasLastFirmware(s, r) ==
+  \/ r.saved
+  \/ Has("merge firmware") /\ \E f \in s.files : f.epoch = r.epoch /\ f.rank = r.rank /\ f.saved
 
 (* What a host learns from one read: a record or none, and the highest epoch with a good seal. *)
 Views(s, memory) ==
@@ -102,7 +109,7 @@ Named(r, name) == [name |-> name] @@ r
 
 (* A process may write a file of its own again, unless a write to that file may still land. The
    model keeps no owners: whoever writes such a file is the process that has created it. Any write
-   may take a new id instead, as a restarted daemon or a command does. *)
+   may take a new id instead, as a restarted daemon does. *)
 Names(r) ==
   LET used == {other.name : other \in {other \in Sent : other.epoch = r.epoch}}
       busy == IF Has("new id") THEN {other.name : other \in flight} ELSE {}
@@ -150,12 +157,16 @@ RecordRun(h) ==
   /\ UNCHANGED <<lease, landed, store, attacks>>
 
 (* A host that freezes between its read and its write is the same as a write that lands late. A
-   command may record a stop at any time. Other ends are recorded once the run has lost its lease. *)
+   person may have a stop recorded at any time. Other ends are recorded once the run has lost its
+   lease, and from then on the run's own host adds the last firmware state. *)
 Amend(h) == \E r \in Accepted(Store, seen[h]), kind \in {Ended, Stopped} :
-  /\ kind = Ended => (~held \/ r.rank < lver)
-  /\ Send(IF Has("amend in the epoch") THEN Amended(r, kind) ELSE InNextEpoch(Amended(r, kind)))
-  /\ Remember(h, {r})
-  /\ UNCHANGED <<lease, landed, store, attacks>>
+  LET isOver == ~held \/ r.rank < lver
+      saved == HasLastFirmware(Store, r) \/ (isOver /\ h = r.rank)
+      next == [Amended(r, kind) EXCEPT !.saved = saved]
+  IN /\ kind = Ended => isOver
+     /\ Send(IF Has("amend in the epoch") THEN next ELSE InNextEpoch(next))
+     /\ Remember(h, {r})
+     /\ UNCHANGED <<lease, landed, store, attacks>>
 
 Poll(h) ==
   /\ Remember(h, Accepted(Store, seen[h])) /\ marks' = marks \cup MarkOf(Store, seen[h])
@@ -204,7 +215,7 @@ ForNewest(Holds(_, _)) == attacks = 0 => \A new \in Highest(files), old \in land
 (* Once the record of a run has landed, no record of an earlier run is the newest. *)
 NoEarlierRun == ForNewest(LAMBDA new, old : new.rank >= old.rank)
 
-(* The one exception to the next two invariants: a host has sent the first record of its run twice,
+(* The one exception to the next three invariants: a host has sent the first record of its run twice,
    and a late record of an earlier run has landed in between, so that the two have different epochs. *)
 IsSecondOpening(new, old) == new.first /\ new.epoch > old.epoch
 
@@ -215,6 +226,10 @@ StopStands == ForNewest(LAMBDA new, old :
 (* A run that has been recorded as ended does not count as running again. *)
 EndStands == ForNewest(LAMBDA new, old :
   new.rank = old.rank /\ old.kind = Ended => new.kind # Running \/ IsSecondOpening(new, old))
+
+(* Once the last firmware state of a run has landed, each reader of that run's record gets it. *)
+FirmwareStands == ForNewest(LAMBDA new, old :
+  new.rank = old.rank /\ old.saved => HasLastFirmware(Store, new) \/ IsSecondOpening(new, old))
 
 (* The highest version that has ever landed is neither removed nor overwritten by a lower one. *)
 NewestStays == attacks = 0 => \A old \in landed : \E f \in files : ~Below(f, old)

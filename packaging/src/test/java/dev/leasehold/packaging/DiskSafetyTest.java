@@ -197,7 +197,7 @@ class DiskSafetyTest {
       String migration = "leasehold migrate -- clicked kvm2";
       assertThat(cockpit.spawn(migration, "superuser: 'require'")).isEqualTo("access-denied");
       assertThat(cockpit.spawn(migration, "err: 'message'"))
-          .contains("only root can move, start or stop guests");
+          .contains("only root can move, start, stop");
       assertThat(guest.stateOn(kvm1)).isEqualTo("running");
 
       cockpit.turnOnAdministrativeAccess();

@@ -192,6 +192,11 @@ record DemoLibvirt(DemoLibvirt.Starter starter)
   }
 
   @Override
+  public void chooseFirmware(UUID guest, FirmwareChoice choice) throws IOException {
+    throw new IOException("the guests of the demo have no firmware state");
+  }
+
+  @Override
   public Optional<FirmwareChoice> firmwareChoice(UUID guest, Instant lastStart) {
     return Optional.empty();
   }

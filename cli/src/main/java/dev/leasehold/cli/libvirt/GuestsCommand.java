@@ -6,7 +6,6 @@ import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cli.view.GuestTable;
-import dev.leasehold.cli.view.OverrideEvidence;
 import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.View;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -23,7 +22,6 @@ import dev.leasehold.console.args.Bounds;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.control.FirmwareChoice;
 import dev.leasehold.ha.host.DiskSuccession;
@@ -34,6 +32,7 @@ import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.Policy;
+import dev.leasehold.ha.record.Request;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.Hardware;
 import dev.leasehold.report.Report;
@@ -53,7 +52,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
@@ -84,6 +85,8 @@ import picocli.CommandLine.Parameters;
         """)
 public final class GuestsCommand extends Subcommand {
   private static final String MISSING = "GUEST is missing: give the name or the UUID of a guest";
+  private static final Pattern UUID_TEXT =
+      Pattern.compile("\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
   private static final long MAX_PAUSE = 366L * 86_400;
 
   /**
@@ -148,18 +151,18 @@ public final class GuestsCommand extends Subcommand {
           "give only one of --pause, --forget, --firmware, --force-resume, --xml and --json");
     }
     Bounds.check("--pause", pause, 0, MAX_PAUSE);
+    if (forget || firmware.isPresent()) {
+      String guest = guestName.orElseThrow(() -> new UsageException(MISSING));
+      return Requester.run(terminal, cluster -> requestRemedy(guest, cluster));
+    }
     LeaseholdConfig config = Configuration.read(Optional.empty()).config();
     if (forceResume) {
       String guest = guestName.orElseThrow(() -> new UsageException(MISSING));
       terminal.print(ForcedResume.resume(guest, config));
       return ExitCode.OK.number();
     }
-    if (firmware.isPresent()) {
-      terminal.print(chooseFirmware(config, terminal));
-      return ExitCode.OK.number();
-    }
     try {
-      if (pause.isPresent() || forget) {
+      if (pause.isPresent()) {
         execute(config, Optional.empty(), terminal);
       } else {
         LeaseDirectory leases =
@@ -181,66 +184,60 @@ public final class GuestsCommand extends Subcommand {
     return ExitCode.OK.number();
   }
 
-  private String chooseFirmware(LeaseholdConfig config, Terminal terminal) throws Failure {
-    String guest = guestName.orElseThrow(() -> new UsageException(MISSING));
-    if (!OwnDirectory.isRoot()) {
-      throw new Failure(
-          ExitCode.NO_PERMISSION,
-          "only root can choose the firmware state of a guest\nRun this with sudo.");
-    }
-    GuestStore store = WritableGuests.of(config);
-    return new FirmwareOverride(
-            StateDirectory.path(),
-            GuestsCommand::uuidInLibvirt,
-            store,
-            record -> requireStopped(record, store, config, terminal))
-        .choose(guest, firmware.orElseThrow(), HostPorts.clock().wallTime());
+  /** Asks this host's daemon to forget a guest, or to note a choice of its firmware state. */
+  private int requestRemedy(String guest, Requester cluster) throws IOException, Failure {
+    GuestStore store =
+        cluster
+            .store()
+            .orElseThrow(
+                () ->
+                    new UsageException(
+                        "HA is off on this host, so its daemon uses no records of guests\n"
+                            + "Run this on a host with HA."));
+    UUID uuid =
+        forget ? one(guestName, called(guest, store.records())).uuid() : uuidOf(guest, store);
+    return cluster.ask(
+        cluster.daemonOf(cluster.machine().name()),
+        forget ? Request.Kind.FORGET : Request.Kind.CHOOSE_FIRMWARE,
+        uuid,
+        Optional.empty(),
+        firmware.equals(Optional.of(FirmwareChoice.LOCAL)) ? Set.of(Request.Flag.LOCAL) : Set.of());
   }
 
-  private static void requireStopped(
-      GuestRecord record, GuestStore store, LeaseholdConfig config, Terminal terminal)
-      throws IOException, Failure {
-    Optional<String> refusal =
-        OverrideEvidence.refusal(
-            record, config.diskLeaseDir(), store.offers(), machineId(config), terminal);
-    if (refusal.isPresent()) {
-      throw new Failure(
-          ExitCode.LEASE_BUSY,
-          "nothing was changed for guest %s, because %s"
-              .formatted(Printable.line(record.guest().name()), Printable.line(refusal.get())));
+  /** Finds a guest that is to start on this host, and whose record may be unreadable. */
+  private UUID uuidOf(String guest, GuestStore store) throws IOException, Failure {
+    Optional<UUID> known =
+        uuidInLibvirt(guest)
+            .or(
+                () ->
+                    Optional.of(guest).filter(UUID_TEXT.asMatchPredicate()).map(UUID::fromString));
+    if (known.isPresent()) {
+      return known.get();
     }
+    List<GuestRecord> records = GuestRecord.called(guest, store.records());
+    if (records.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "libvirt has no guest %s on this host, and the cluster has no readable record of it\nDefine the guest here, or give its UUID."
+              .formatted(Printable.line(guest)));
+    }
+    return one(guestName, records).uuid();
+  }
+
+  /** Returns the records of the guests with a name or a UUID, and fails if there is none. */
+  private static List<GuestRecord> called(String guest, List<GuestRecord> records) throws Failure {
+    List<GuestRecord> found = GuestRecord.called(guest, records);
+    if (found.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "there is no record of a guest %s%n\"leasehold guests\" shows those that are known."
+              .formatted(Printable.line(guest)));
+    }
+    return found;
   }
 
   private static String machineId(LeaseholdConfig config) throws IOException {
     return ThisMachine.of(StateDirectory.path(), config, HostPorts.system().networkCards()).id();
-  }
-
-  /** Forgets a guest that runs nowhere, and returns a message that says what that gives up. */
-  private static String forget(
-      GuestRecord guest, GuestStore store, LeaseholdConfig config, Terminal terminal)
-      throws IOException, Failure {
-    requireStopped(guest, store, config, terminal);
-    String name = Printable.line(guest.guest().name());
-    Optional<GuestStore.RecordWithArchive> kept = store.kept(guest.uuid());
-    GuestRecord newest = kept.map(GuestStore.RecordWithArchive::record).orElse(guest);
-    // The archive stays, because it may have the only copy of the guest's TPM state.
-    GuestArchive archive =
-        kept.map(GuestStore.RecordWithArchive::archive).orElse(GuestArchive.EMPTY);
-    if (!newest.isSameRun(guest) || !store.amend(newest, newest.forgotten(), archive)) {
-      throw new Failure(
-          ExitCode.LEASE_BUSY,
-          "nothing was changed for guest %s, because a host has just changed its record, as at a start\nSee \"leasehold guests\"."
-              .formatted(name));
-    }
-    VisibleEffect.await(config.diskLeaseDir(), terminal);
-    List<String> disks = guest.guest().disks();
-    String lastDisks =
-        disks.isEmpty()
-            ? ""
-            : "It last used %s. A definition with other images is no longer refused, on any host, and its start gives up the data that only these have.\n"
-                .formatted(Printable.line(String.join(", ", disks)));
-    return "guest %s is forgotten: no host starts it until you have started it by hand. Its UEFI variables and TPM state, if it has any, are kept.\n%s"
-        .formatted(name, lastDisks);
   }
 
   /** The UUID of the guest that runs or is defined under a name on this host. */
@@ -296,7 +293,7 @@ public final class GuestsCommand extends Subcommand {
   }
 
   /**
-   * Changes a guest, or lists the guests by their records.
+   * Pauses failover, prints a definition, or lists the guests by their records.
    *
    * @param report the daemon's report, with the states of the guests; empty if there is none
    */
@@ -310,13 +307,7 @@ public final class GuestsCommand extends Subcommand {
       terminal.printError("guests may be missing here: " + store.mismatch(survey.foreignKeys()));
     }
     List<GuestRecord> guests =
-        name.map(it -> GuestRecord.called(it, survey.records())).orElseGet(survey::records);
-    if (name.isPresent() && guests.isEmpty()) {
-      throw new Failure(
-          ExitCode.NO_INPUT,
-          "there is no record of a guest %s in %s%n\"leasehold guests\" shows those that are known."
-              .formatted(Printable.line(name.get()), config.diskLeaseDir()));
-    }
+        name.isPresent() ? called(name.get(), survey.records()) : survey.records();
     if (pause.isPresent()) {
       Instant until = now.plus(pause.get());
       store.change(
@@ -329,8 +320,6 @@ public final class GuestsCommand extends Subcommand {
           until.equals(now) ? "not paused any more" : "paused until " + ClockTime.of(until, now);
       VisibleEffect.await(config.diskLeaseDir(), terminal);
       terminal.print("failover " + whose + " is " + how + "\n");
-    } else if (forget) {
-      terminal.print(forget(one(name, guests), store, config, terminal));
     } else if (xml) {
       GuestRecord guest = one(name, guests);
       if (guest.isForgotten()) {

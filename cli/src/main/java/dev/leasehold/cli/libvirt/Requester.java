@@ -106,7 +106,8 @@ final class Requester {
   static int run(Terminal terminal, Work work) throws Failure {
     if (!OwnDirectory.isRoot()) {
       throw new Failure(
-          ExitCode.NO_PERMISSION, "only root can move, start or stop guests\nRun this with sudo.");
+          ExitCode.NO_PERMISSION,
+          "only root can move, start, stop or change guests\nRun this with sudo.");
     }
     LeaseholdConfig config = Configuration.read(Optional.empty()).config();
     try {

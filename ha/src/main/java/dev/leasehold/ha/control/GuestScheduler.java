@@ -29,6 +29,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 
 /**
@@ -64,6 +65,12 @@ public final class GuestScheduler {
 
   /** When libvirt or a request last asked about each guest. Its controller must outlast that. */
   private final Map<UUID, Long> askedAt = new ConcurrentHashMap<>();
+
+  /** Whether a task is in {@link #serveAndTidy}. */
+  private final AtomicBoolean isServing = new AtomicBoolean();
+
+  /** Whether the cluster was read since {@link #serveAndTidy} has last begun. */
+  private final AtomicBoolean hasUnservedRead = new AtomicBoolean();
 
   private volatile boolean isRetired;
   private volatile boolean isAnyWaiting;
@@ -195,7 +202,8 @@ public final class GuestScheduler {
   // ---- the two tasks ----
 
   /**
-   * Reads the hosts, the records, the policies and the requests, if that is due. Blocks on storage.
+   * Reads the hosts, the records and the policies, if that is due, and has the requests served.
+   * Blocks on storage.
    */
   public void readCluster() throws IOException {
     boolean isUrgent = isAnyWaiting || desk.isBusy();
@@ -211,12 +219,32 @@ public final class GuestScheduler {
     if (hasRead) {
       wakeSignal.raise();
     }
-    if (hasHa && cluster.last().filter(it -> !it.keys().isEmpty()).isPresent()) {
-      serveRequests(hasRead);
-    }
     if (hasHa && hasRead) {
       listDefinitions();
-      tidy();
+      hasUnservedRead.set(true);
+    }
+    if (hasHa
+        && cluster.last().filter(it -> !it.keys().isEmpty()).isPresent()
+        && isServing.compareAndSet(false, true)) {
+      ports.actions().execute(this::serveAndTidy);
+    }
+  }
+
+  /**
+   * Runs on a task of its own. On a lease device, adding or removing a file waits for the guard,
+   * which an unresponsive host may hold, and the reading of the cluster must not wait with it.
+   */
+  private void serveAndTidy() {
+    try {
+      boolean hasRead = hasUnservedRead.getAndSet(false);
+      serveRequests(hasRead);
+      if (hasRead) {
+        tidy();
+      }
+    } catch (RuntimeException e) {
+      ports.reportBug("the work on requests and old records", e);
+    } finally {
+      isServing.set(false);
     }
   }
 

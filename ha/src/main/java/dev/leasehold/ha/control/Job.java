@@ -73,6 +73,7 @@ final class Job {
       case DRAIN, MOVE -> Optional.of(isDryRun ? new DryRun(this) : new Drain(this));
       case FETCH, START -> Optional.of(new Start(this));
       case STOP -> Optional.of(new Stop(this));
+      case FORGET, CHOOSE_FIRMWARE -> Optional.of(new Remedy(this));
       case PREPARE -> Optional.of(new Preparation(this));
       case CANCEL -> Optional.empty();
     };

@@ -94,6 +94,9 @@ public interface LocalDefinitions {
     void close();
   }
 
+  /** Notes what an administrator has chosen for the next start of a guest, within an hour. */
+  void chooseFirmware(UUID guest, FirmwareChoice choice) throws IOException;
+
   /**
    * Returns what an administrator has chosen for the next start of a guest on this host.
    *

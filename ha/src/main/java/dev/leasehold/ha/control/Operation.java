@@ -19,7 +19,7 @@ import java.util.concurrent.atomic.AtomicReference;
  * <p>An operation saves its {@link Phase} before each step that it cannot take back, and the next
  * daemon resumes it there. Only its own task calls the methods that block.
  */
-abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Start, Stop {
+abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Remedy, Start, Stop {
   static final Duration POLL = Duration.ofMillis(500);
 
   /** How long a guest has to shut down. libvirt-guests allows as much. */
@@ -42,7 +42,7 @@ abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Start,
     MOVING,
     /** The guest may have been asked to shut down. */
     SHUTTING_DOWN,
-    /** The guest may be being defined or started here. */
+    /** The guest may be being defined or started here, or a {@link Remedy} may have acted. */
     STARTING,
     ENDED
   }

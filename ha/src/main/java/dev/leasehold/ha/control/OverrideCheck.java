@@ -1,55 +1,153 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.cluster.LeaseVersion;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecord.Run;
+import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.ShellWord;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
- * Decides whether an administrator may override what protects a guest, as {@code leasehold guests
- * --forget} and {@code --firmware} do, or may fetch a guest to start it here. <b>No override acts
- * on a guest that runs or may run.</b> The record is all that keeps a second copy of a running
- * guest from starting on a disk whose lease file is missing, or that has another path, and a
- * running guest has newer firmware state than anything that could be chosen. Does no I/O.
+ * Decides whether an administrator may override what protects a guest ({@link Remedy}), or may
+ * start, fetch or stop a guest that has no process here. <b>No override acts on a guest that runs
+ * or may run.</b> The record is all that keeps a second copy of a running guest from starting on a
+ * disk whose lease file is missing, or that has another path, and a running guest has newer
+ * firmware state than anything that could be chosen.
  */
-public record OverrideCheck(GuestRecord record, Evidence evidence) {
+final class OverrideCheck {
+  /** A host may record the end of a guest this long before it has released the leases. */
+  private static final Duration RELEASE = Duration.ofSeconds(5);
 
-  /** What is known of the hosts and the leases. It must not be older than the record. */
-  public interface Evidence {
-    /** Returns the liveness of one generation of a host. */
-    Liveness liveness(Member host);
+  private final Ports ports;
+  private final GuestRecord record;
+  private final ClusterSnapshot snapshot;
 
-    /**
-     * Returns the holders of a lease that may be the guest, whether their hosts are alive or not. A
-     * holder counts unless its note names another guest or a command.
-     *
-     * @return empty if the lease is missing or damaged, which says nothing about its holder
-     */
-    Optional<List<Holder>> holders(RecordedLease lease);
-
-    /**
-     * Whether the machine of a run is known to have outlived that run: it has joined anew, or it is
-     * this machine, and the process has exited.
-     */
-    boolean hasOutlived(Run run);
-  }
+  /**
+   * The holders of each recorded lease that may be the guest, whether their hosts are alive or not.
+   * An entry is empty if its lease is missing, which says nothing about the holder.
+   */
+  private final List<Optional<List<Holder>>> leases = new ArrayList<>();
 
   /**
    * A host that holds a lease of the guest.
    *
    * @param hasWatchdog whether that host is known to have a watchdog
    */
-  public record Holder(Member member, String host, boolean hasWatchdog) {}
+  private record Holder(Member member, String host, boolean hasWatchdog) {}
+
+  /** Reads the leases. The snapshot must not be older than the record. */
+  private OverrideCheck(Ports ports, GuestRecord record, ClusterSnapshot snapshot)
+      throws IOException {
+    this.ports = ports;
+    this.record = record;
+    this.snapshot = snapshot;
+    for (RecordedLease lease : record.leases()) {
+      leases.add(readHolders(lease));
+    }
+  }
+
+  /**
+   * Says where the guest of an operation runs or may run; empty if it provably runs nowhere. Blocks
+   * on storage.
+   */
+  static Optional<String> refusal(Operation operation) throws IOException {
+    long since = operation.ports.nanos();
+    while (true) {
+      GuestRecord record =
+          operation.readRecord().orElseThrow(() -> new IOException("the guest has no record"));
+      Optional<String> refusal =
+          new OverrideCheck(operation.ports, record, operation.freshSnapshot().orElseThrow())
+              .evaluate();
+      if (refusal.isEmpty() || record.run().end() == End.NONE || operation.isOver(since, RELEASE)) {
+        return refusal;
+      }
+    }
+  }
+
+  // ---- the evidence ----
+
+  private Optional<List<Holder>> readHolders(RecordedLease lease) throws IOException {
+    Optional<LeaseVersion.WithBallot> state = ports.cluster().wholeLease(lease.name());
+    if (state.isEmpty()) {
+      return Optional.empty();
+    }
+    List<HolderNote> notes = ports.cluster().notes(lease.name());
+    LeaseVersion leader = state.get().leader();
+    Stream<Member> owner =
+        Stream.of(leader)
+            .filter(it -> !it.free())
+            .map(LeaseVersion::owner)
+            .filter(
+                it -> mayBeGuest(it, notes.stream().filter(note -> note.lver() == leader.lver())));
+    Stream<Member> sharers =
+        state.get().sharers().stream()
+            .filter(it -> mayBeGuest(it, notes.stream().filter(HolderNote::shared)));
+    return Optional.of(Stream.concat(owner, sharers).map(this::holder).toList());
+  }
+
+  /** A holder counts unless its note names another guest or a command. */
+  private boolean mayBeGuest(Member host, Stream<HolderNote> notes) {
+    return notes
+        .filter(it -> it.hostId() == host.hostId() && it.generation() == host.generation())
+        .max(Comparator.comparingLong(HolderNote::lver))
+        .map(it -> it.guestUuid().equals(Optional.of(record.uuid())))
+        .orElse(true);
+  }
+
+  private Holder holder(Member member) {
+    String host =
+        snapshot.facts().offers().stream()
+            .filter(it -> it.member().hostId() == member.hostId())
+            .map(GuestStore.Offer::host)
+            .findFirst()
+            .orElse("id " + member.hostId());
+    boolean hasWatchdog =
+        snapshot.facts().records().stream()
+            .anyMatch(it -> it.run().member().equals(member) && it.run().watchdog());
+    return new Holder(member, host, hasWatchdog);
+  }
+
+  private Liveness liveness(Member host) {
+    return snapshot.hosts().liveness(host);
+  }
+
+  /**
+   * Whether the machine of the recorded run is known to have outlived that run: it has joined anew,
+   * or it is this machine, and the process has exited.
+   */
+  private boolean hasOutlivedRun() {
+    Run run = record.run();
+    if (run.machine().equals(ports.settings().machine())) {
+      return !ports.processes().isAlive(record.uuid(), run.pid());
+    }
+    return snapshot
+        .facts()
+        .offerOf(run.machine())
+        .map(GuestStore.Offer::member)
+        .filter(
+            now ->
+                now.hostId() == run.member().hostId()
+                    ? now.generation() > run.member().generation()
+                    : liveness(now) == Liveness.ALIVE)
+        .isPresent();
+  }
+
+  // ---- the rules ----
 
   /** Says where the guest runs or may run, and what to do; empty if it provably runs nowhere. */
-  public Optional<String> refusal() {
-    List<Optional<List<Holder>>> leases = record.leases().stream().map(evidence::holders).toList();
+  private Optional<String> evaluate() {
     Run run = record.run();
     Optional<String> byLeases =
         leases.stream()
@@ -75,7 +173,7 @@ public record OverrideCheck(GuestRecord record, Evidence evidence) {
    * because the retirement of a host in version 0.5.0 has recorded that without any proof.
    */
   private boolean isLeftOver(Holder holder) {
-    Liveness liveness = evidence.liveness(holder.member());
+    Liveness liveness = liveness(holder.member());
     // The shares of hosts that have died stay in a lease, even after those hosts are back.
     return holder.member().equals(record.run().member())
         ? liveness.isGone() && isKnownToHaveEnded()
@@ -90,7 +188,7 @@ public record OverrideCheck(GuestRecord record, Evidence evidence) {
     return record.tried()
         || record.run().end().isUnintended()
         || record.run().end() == End.MIGRATED
-        || evidence.hasOutlived(record.run());
+        || hasOutlivedRun();
   }
 
   private Optional<String> mayRunOn(Holder holder) {
@@ -102,7 +200,7 @@ public record OverrideCheck(GuestRecord record, Evidence evidence) {
         holder.member().equals(record.run().member())
             ? record.run().watchdog()
             : holder.hasWatchdog();
-    return switch (evidence.liveness(holder.member())) {
+    return switch (liveness(holder.member())) {
       case ALIVE, UNKNOWN, LATE ->
           Optional.of("it runs on host %s; shut it down there first".formatted(host));
       case UNRESPONSIVE ->

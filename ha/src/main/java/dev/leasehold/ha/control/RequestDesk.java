@@ -31,8 +31,9 @@ import java.util.stream.Stream;
  * (docs/decisions/0119-a-command-writes-a-request.md).
  *
  * <p>A request is carried out at most once. It is valid only for one generation of this host and
- * for some minutes, and its id is saved on this host before any work begins. One task calls {@link
- * #serve}, which blocks on storage. The other methods never do, and any task may call them.
+ * for some minutes, and its id is saved on this host before any work begins. One task at a time
+ * calls {@link #serve}, which blocks on storage. The other methods never do, and any task may call
+ * them.
  */
 final class RequestDesk {
   /** A finished job stays in the replies for this long, so that a slow command still reads it. */
@@ -193,9 +194,7 @@ final class RequestDesk {
       return;
     }
     resumeRestored();
-    if (mayHaveNews) {
-      takeNew();
-    }
+    List<UUID> obsolete = mayHaveNews ? takeNew() : List.of();
     for (Job job : List.copyOf(jobs)) {
       if (isObsolete(job)) {
         ports.requesting().jobs().remove(Job.PREFIX + job.request().id());
@@ -203,6 +202,10 @@ final class RequestDesk {
       }
     }
     publish();
+    // On a lease device a removal may wait for the guard and fail, so nothing else waits for it.
+    for (UUID request : obsolete) {
+      ports.requesting().requests().remove(request);
+    }
   }
 
   /** A job that has lost a guest stays while this host is drained, for a drain that is repeated. */
@@ -225,10 +228,11 @@ final class RequestDesk {
     restored = List.of();
   }
 
-  private void takeNew() throws IOException {
-    Requests requests = ports.requesting().requests();
+  /** Takes the new requests to this host, and returns the requests whose files are obsolete. */
+  private List<UUID> takeNew() throws IOException {
+    List<UUID> obsolete = new ArrayList<>();
     Instant now = ports.clock().wallTime();
-    List<Request> pending = new ArrayList<>(requests.pending());
+    List<Request> pending = new ArrayList<>(ports.requesting().requests().pending());
     // A cancellation goes first, so that the request which it names is not begun at all.
     pending.sort(Comparator.comparing(it -> it.kind() != Request.Kind.CANCEL));
     for (Request request : pending) {
@@ -237,9 +241,10 @@ final class RequestDesk {
         take(request);
       }
       if (isOwn || request.addressee().until().plus(ORPHANED).isBefore(now)) {
-        requests.remove(request.id());
+        obsolete.add(request.id());
       }
     }
+    return obsolete;
   }
 
   /**

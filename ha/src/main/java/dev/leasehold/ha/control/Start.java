@@ -64,7 +64,7 @@ final class Start extends Operation {
       return Optional.of(Code.BUSY.of(name()));
     }
     try (Ports.Claim _ = claim.get()) {
-      Optional<String> mayRun = DaemonOverrideEvidence.refusal(this);
+      Optional<String> mayRun = OverrideCheck.refusal(this);
       RecordWithArchive kept =
           controller()
               .ledger()

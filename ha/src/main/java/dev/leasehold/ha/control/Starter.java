@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 
 /**
@@ -81,9 +82,12 @@ final class Starter {
     if (!ledger.replace(lost, begun)) {
       return Optional.empty();
     }
-    boolean hasOwnDefinition = definitionOf(lost).filter(it -> !left.has(machine, it)).isPresent();
+    // This is asked at the last moment, because a person may define the guest while storage hangs.
+    AtomicBoolean defines = new AtomicBoolean();
+    Runnable beforeDefining =
+        () -> defines.set(definitionOf(lost).filter(it -> !left.has(machine, it)).isEmpty());
     try {
-      reportRestarted(lost, start(begun, hosts.me()));
+      reportRestarted(lost, start(begun, hosts.me(), beforeDefining));
       return Optional.empty();
     } catch (IOException e) {
       // The present versions are recorded, so that a later one is not attributed to this attempt.
@@ -92,7 +96,7 @@ final class Starter {
       // leftover, so that it is removed if another host starts the guest.
       Leftovers leftovers =
           definitionOf(lost)
-              .filter(_ -> !hasOwnDefinition)
+              .filter(_ -> defines.get())
               .map(it -> left.with(machine, it.written()))
               .orElse(left);
       boolean _ =
@@ -153,7 +157,8 @@ final class Starter {
    * Has libvirt start the guest, and returns what the guest had before and has not got, such as a
    * CD.
    */
-  private List<String> start(GuestRecord begun, Member me) throws IOException {
+  private List<String> start(GuestRecord begun, Member me, Runnable beforeDefining)
+      throws IOException {
     RecordWithArchive kept =
         ledger
             .readKept()
@@ -166,6 +171,7 @@ final class Starter {
     if (origin == GuestStarts.Origin.OTHER_HOST) {
       putNamesakeAside(begun);
     }
+    beforeDefining.run();
     GuestStarts.Restart restart = ports.starts().prepare(kept, origin, cluster.lostAt(begun));
     firmware.restore(kept.archive(), fromRecord);
     ledger.change(it -> it.withRestart(Optional.of(begun)));

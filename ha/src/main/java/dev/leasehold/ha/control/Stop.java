@@ -148,7 +148,7 @@ final class Stop extends Operation {
       return Code.BUSY.of(name());
     }
     try (Ports.Claim _ = claim.get()) {
-      Optional<String> mayRun = DaemonOverrideEvidence.refusal(this);
+      Optional<String> mayRun = OverrideCheck.refusal(this);
       if (mayRun.isPresent()) {
         return Code.NOT_STOPPED.of(name(), mayRun.get());
       }

@@ -241,11 +241,12 @@ final class StopRecorder {
       }
       ofRun = ofRun.map(it -> it.because(GuestNote.Cause.ON_PURPOSE));
     }
+    GuestRecord base = afterFailedRestart(known);
     RecordWithArchive next =
         new RecordWithArchive(
-            ofRun.isPresent() ? ended(known, ofRun.get()) : known, stored.get().archive());
+            ofRun.isPresent() ? ended(base, ofRun.get()) : base, stored.get().archive());
     Optional<FirmwareVersion> version =
-        ofRun.isPresent() || isOver(known) ? ownVersion(known, ending) : Optional.empty();
+        ofRun.isPresent() || isOver(base) ? ownVersion(base, ending) : Optional.empty();
     Optional<FirmwareFiles> files =
         version.isPresent() ? Optional.of(ports.definitions().firmware(next)) : Optional.empty();
     List<FirmwareFiles.Copy> copies = files.map(FirmwareFiles::copies).orElse(List.of());
@@ -338,6 +339,37 @@ final class StopRecorder {
   }
 
   // ---- the firmware state ----
+
+  /**
+   * Keeps a restart that has failed at the last moment from counting as a later run. It has made
+   * itself the last writer of the disks, but its files are only a copy of what was recorded then,
+   * and the guest's former host may have newer state. A restart that has run would have replaced or
+   * withdrawn the record.
+   */
+  private GuestRecord afterFailedRestart(GuestRecord record) throws IOException {
+    if (!record.tried()
+        || record.firmware().filter(it -> record.isOf(it.machine(), it.run())).isEmpty()
+        || record.guest().unfit().isPresent()
+        || hasOwnFirmware(record)
+        || FirmwareRules.mayHaveMovedOn(record)
+        || !isOver(record)) {
+      return record;
+    }
+    FirmwareVersion recorded = record.firmwareVersion();
+    Optional<LastWriter> writer =
+        ledger.lastWriter(record.leases()).filter(it -> FirmwareRules.isLater(it, recorded, false));
+    if (writer.isEmpty()) {
+      return record;
+    }
+    MembershipView hosts =
+        cluster
+            .snapshot()
+            .orElseThrow(() -> new IOException("the hosts have not been read"))
+            .hosts();
+    return LeaseEvidence.read(record, hosts, ports.cluster()).coversAll(record)
+        ? record.with(recorded.newestAt(writer.get().since()))
+        : record;
+  }
 
   /**
    * Returns the version of the guest's newest firmware state, if this host has its files. That is

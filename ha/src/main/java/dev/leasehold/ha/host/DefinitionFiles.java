@@ -207,6 +207,11 @@ public final class DefinitionFiles implements LocalDefinitions {
   }
 
   @Override
+  public void chooseFirmware(UUID guest, FirmwareChoice choice) throws IOException {
+    choices.choose(guest, choice, clock.wallTime());
+  }
+
+  @Override
   public Optional<FirmwareChoice> firmwareChoice(UUID guest, Instant lastStart) {
     return choices.of(guest, lastStart, clock.wallTime());
   }

@@ -15,24 +15,24 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * The choices of {@code leasehold guests --firmware} on this host. The command writes one, and the
- * daemon removes it when the guest has started. Thread-safe.
+ * The choices of {@code leasehold guests --firmware} on this host. A choice is removed when the
+ * guest has started. Thread-safe.
  */
-public final class FirmwareChoices {
+final class FirmwareChoices {
   /** A choice expires after this time, so that a forgotten one cannot discard state much later. */
-  public static final Duration LIFETIME = Duration.ofHours(1);
+  private static final Duration LIFETIME = Duration.ofHours(1);
 
   private static final RecordKind KIND = new RecordKind("firmware-choice", 1);
 
   private final Records records;
 
   /** Uses the choices below this host's state directory. */
-  public FirmwareChoices(Path state) {
+  FirmwareChoices(Path state) {
     this.records = RecordDirectory.readableByAll(state.resolve("guests").resolve("firmware"));
   }
 
   /** Chooses the state for the next start of a guest on this host. */
-  public void choose(UUID guest, FirmwareChoice choice, Instant now) throws IOException {
+  void choose(UUID guest, FirmwareChoice choice, Instant now) throws IOException {
     records.replace(
         guest.toString(),
         KIND.encode(new Fields().put("choice", choice).put("until", now.plus(LIFETIME))));

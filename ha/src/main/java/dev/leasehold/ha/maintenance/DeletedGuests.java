@@ -3,7 +3,6 @@ package dev.leasehold.ha.maintenance;
 
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord;
-import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import java.io.IOException;
@@ -29,7 +28,7 @@ import java.util.stream.Stream;
  * @param isDefinedHere whether libvirt on this host has a definition of a guest
  */
 public record DeletedGuests(
-    GuestRecords store, Predicate<String> isDiskGone, Predicate<GuestRecord> isDefinedHere) {
+    GuestStore store, Predicate<String> isDiskGone, Predicate<GuestRecord> isDefinedHere) {
   /** For how long after the deletion of a guest its record is kept in any case. */
   public static final Duration RETENTION = Duration.ofDays(30);
 
@@ -51,8 +50,8 @@ public record DeletedGuests(
     for (GuestRecord record : store.records()) {
       if (record.isDeleted()) {
         Optional<String> keepReason = keepReason(record, now);
-        if (keepReason.isEmpty() && !dryRun) {
-          store.remove(record.uuid());
+        if (keepReason.isEmpty() && !dryRun && !store.removeUnchanged(record)) {
+          keepReason = Optional.of("its record has just changed");
         }
         results.add(new Result(record, keepReason));
       }
@@ -78,7 +77,6 @@ public record DeletedGuests(
       }
     }
     Optional<String> disk = remainingDisk(record.guest());
-    // The record is read again last, because the guest may have been defined or started meanwhile.
     Optional<RecordWithArchive> kept =
         store.kept(record.uuid()).filter(it -> it.record().equals(record));
     if (kept.isEmpty()) {

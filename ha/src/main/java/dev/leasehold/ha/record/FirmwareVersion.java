@@ -21,7 +21,8 @@ import java.util.TreeMap;
  * @param machine the id of the run's host, which has its own copy of the state
  * @param host the name of that host
  * @param member its host id and generation in the lease store, during the run
- * @param since when the run was first recorded
+ * @param since no process that began up to this time has newer state. That is when the run was
+ *     first recorded, or when a restart began that has failed
  * @param until up to this time, the files on that host are known to have been the guest's own
  * @param written when each file that is in the archive had been written last on that host
  * @param isFinal whether the run has ended, and the archive has the last state of that run. Until
@@ -62,6 +63,11 @@ public record FirmwareVersion(
     return time.isAfter(until)
         ? new FirmwareVersion(machine, host, member, run, since, time, written, isFinal)
         : this;
+  }
+
+  /** Returns this version, known to be newer than the state of a process that began at a time. */
+  public FirmwareVersion newestAt(Instant time) {
+    return new FirmwareVersion(machine, host, member, run, time, until, written, isFinal);
   }
 
   /** Returns this version after the files that were written at these times have been saved. */

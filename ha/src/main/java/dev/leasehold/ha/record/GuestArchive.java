@@ -89,8 +89,24 @@ public final class GuestArchive {
 
   /** Returns an archive that has these parts, and the firmware state of this one that they lack. */
   public GuestArchive firmwareWith(Map<String, InputStream> parts) throws IOException {
-    return with(
-        parts, name -> Stream.of(FirmwareKind.values()).anyMatch(it -> it.part().equals(name)));
+    return with(parts, GuestArchive::isFirmware);
+  }
+
+  /** Returns this archive with the firmware state of another one. */
+  GuestArchive withFirmwareOf(GuestArchive other) throws IOException {
+    GuestArchive result = this;
+    try (ZipInputStream in = new ZipInputStream(new ByteArrayInputStream(other.zip))) {
+      for (ZipEntry part = in.getNextEntry(); part != null; part = in.getNextEntry()) {
+        if (isFirmware(part.getName())) {
+          result = result.with(Map.of(part.getName(), in));
+        }
+      }
+    }
+    return result;
+  }
+
+  private static boolean isFirmware(String part) {
+    return Stream.of(FirmwareKind.values()).anyMatch(it -> it.part().equals(part));
   }
 
   /** Returns an archive that has these parts, and the parts of this one that have other names. */

@@ -621,8 +621,24 @@ public final class GuestStore implements GuestRecords {
 
   @Override
   public void remove(UUID guest) throws IOException {
-    writer.remove(guest, reader.list(guest));
+    writer.remove(guest, reader.list(guest), Optional.empty());
     listing.announceChange();
+  }
+
+  /**
+   * Removes the files of a guest whose record is still {@code read}. A run that begins meanwhile
+   * keeps its record, because it writes a new file.
+   *
+   * @return false if nothing was removed, because the guest has another record by now
+   */
+  public boolean removeUnchanged(GuestRecord read) throws IOException {
+    Reading now = reader.read(files(), read.uuid(), false);
+    if (!now.record().equals(Optional.of(read))) {
+      return false;
+    }
+    writer.remove(read.uuid(), now.names(), now.newest().map(Newest::version));
+    listing.announceChange();
+    return true;
   }
 
   /** Removes the offer of a machine that is retired, and ends its drain and its pause. */

@@ -49,7 +49,7 @@ final class RecordListing {
   /** Runs the writes of the change mark. A command waits for them, because it exits next. */
   private volatile Executor marker = Runnable::run;
 
-  private Listed last = new Listed(0, new TreeMap<>());
+  private volatile Listed last = new Listed(0, new TreeMap<>());
   private String lastMark = "";
   private long listedAt;
 
@@ -88,8 +88,8 @@ final class RecordListing {
     return last;
   }
 
-  /** Returns the last listing, and reads the storage only if none was made yet. */
-  synchronized Listed latest() throws IOException {
+  /** Returns the last listing, and waits for the storage only if none was made yet. */
+  Listed latest() throws IOException {
     return last.number() > 0 ? last : current();
   }
 

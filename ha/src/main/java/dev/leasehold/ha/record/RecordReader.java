@@ -10,6 +10,7 @@ import dev.leasehold.ha.record.RecordName.Role;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -17,7 +18,8 @@ import java.util.stream.Stream;
 
 /**
  * Finds the newest record among the files of a guest: the highest {@link RecordVersion} in the
- * highest epoch that a name has.
+ * highest epoch that a name has. The last firmware state of a run stands outside that order, and
+ * counts in whichever of those files it is.
  *
  * <p><b>A host that cannot know a record to be the newest refuses it.</b> That is so if any file of
  * the highest epoch is damaged or forged, or if this host or another one has seen a higher version.
@@ -80,7 +82,33 @@ final class RecordReader {
       GuestArchive archive,
       RecordVersion version,
       long replacedSerial,
-      boolean isFormer) {}
+      boolean isFormer) {
+    /**
+     * Whether this record was written without knowing the last firmware state of its run, which a
+     * lower record has. No order can keep both a stop and that state if each has missed the other.
+     */
+    private boolean lacksFirmwareOf(Newest lower) {
+      return record
+          .firmware()
+          .filter(own -> !own.isFinal())
+          .flatMap(
+              own ->
+                  lower
+                      .record
+                      .firmware()
+                      .filter(it -> it.isFinal() && it.isOf(own.machine(), own.run())))
+          .isPresent();
+    }
+
+    private Newest withFirmwareOf(Newest lower) throws IOException {
+      return new Newest(
+          record.with(lower.record.firmwareVersion()),
+          archive.withFirmwareOf(lower.archive),
+          version,
+          replacedSerial,
+          isFormer);
+    }
+  }
 
   /**
    * What a host has found of one guest.
@@ -204,7 +232,7 @@ final class RecordReader {
 
   /**
    * Returns the newest record among a guest's files; empty if a listed file has been removed. Only
-   * the archive of that record is read, so a damaged archive in an older file does no harm.
+   * the archives that count are read, so a damaged archive in an older file does no harm.
    */
   private static Optional<Newest> newestOf(
       SealedFiles files,
@@ -215,22 +243,35 @@ final class RecordReader {
     if (former.isEmpty() && candidates.size() == 1) {
       return open(files, candidates.getFirst(), withArchive);
     }
-    Optional<Newest> best = Optional.empty();
+    List<Newest> heads = new ArrayList<>();
     for (RecordName name : candidates) {
       Optional<Newest> candidate = open(files, name, false);
       if (candidate.isEmpty()) {
         return Optional.empty();
       }
-      best = best.filter(it -> it.version().isAfter(candidate.get().version())).or(() -> candidate);
+      heads.add(candidate.get());
     }
-    Newest winner = newerOf(best, former);
+    heads.sort(Comparator.comparing(Newest::version).reversed());
+    Newest winner = newerOf(heads.stream().findFirst(), former);
     UUID guest = winner.record().uuid();
-    if (!withArchive) {
-      return Optional.of(winner);
+    if (winner.isFormer()) {
+      return withArchive
+          ? FormerRecord.read(files, guest, true).map(it -> overtaking(it, winner.version()))
+          : Optional.of(winner);
     }
-    return winner.isFormer()
-        ? FormerRecord.read(files, guest, true).map(it -> overtaking(it, winner.version()))
-        : open(files, RecordName.ofRecord(guest, winner.version()), true);
+    Optional<Newest> whole = withArchive ? reopen(files, winner) : Optional.of(winner);
+    Optional<Newest> saved =
+        whole.flatMap(it -> heads.stream().filter(it::lacksFirmwareOf).findFirst());
+    if (saved.isEmpty()) {
+      return whole;
+    }
+    Optional<Newest> source =
+        withArchive ? reopen(files, saved.get()).filter(whole.get()::lacksFirmwareOf) : saved;
+    return source.isEmpty() ? source : Optional.of(whole.get().withFirmwareOf(source.get()));
+  }
+
+  private static Optional<Newest> reopen(SealedFiles files, Newest head) throws IOException {
+    return open(files, RecordName.ofRecord(head.record().uuid(), head.version()), true);
   }
 
   private static Newest overtaking(FormerRecord former, RecordVersion overtaken) {

@@ -260,14 +260,21 @@ final class RecordWriter {
     removeAll(names.of(Role.WITHDRAWAL));
   }
 
-  /** Removes all files of a guest. The newest goes last, so that no older record is ever seen. */
-  void remove(UUID guest, Names names) throws IOException {
-    removeAll(
-        names.all().stream()
-            .sorted(
-                Comparator.comparing((RecordName it) -> it.role() == Role.WITHDRAWAL)
-                    .thenComparingLong(RecordName::epoch))
-            .toList());
+  /**
+   * Removes the listed files of a guest. The newest goes last, so that no older record is ever
+   * seen.
+   *
+   * @param newest the version of the guest's record, if the caller has read it
+   */
+  void remove(UUID guest, Names names, Optional<RecordVersion> newest) throws IOException {
+    Optional<RecordName> last = newest.map(it -> RecordName.ofRecord(guest, it));
+    Comparator<RecordName> order =
+        Comparator.comparing((RecordName it) -> it.role() == Role.WITHDRAWAL)
+            .thenComparingLong(RecordName::epoch)
+            .thenComparing(it -> last.equals(Optional.of(it)));
+    for (RecordName name : names.all().stream().sorted(order).toList()) {
+      SealedFiles.remove(directory, name.text());
+    }
     FormerRecord.remove(directory, guest);
   }
 

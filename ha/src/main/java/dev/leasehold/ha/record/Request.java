@@ -12,7 +12,7 @@ import java.util.Set;
 import java.util.UUID;
 
 /**
- * Asks the daemon of one host to move, start or stop a guest
+ * Asks the daemon of one host to move, start, stop or forget a guest
  * (docs/decisions/0119-a-command-writes-a-request.md). Immutable.
  *
  * @param id a random id, under which the daemon replies. No daemon takes an id twice
@@ -50,6 +50,10 @@ public record Request(
     START,
     /** Shuts a guest down, or ends the failover of a guest that runs nowhere. */
     STOP,
+    /** Makes the cluster forget the host and the disks of a guest that runs nowhere. */
+    FORGET,
+    /** Lets a guest's next start on the addressee use the firmware state in its record. */
+    CHOOSE_FIRMWARE,
     /** Prepares for a guest that is about to migrate to the addressee. Only a daemon asks this. */
     PREPARE,
     /** Cancels one request, or all requests for one guest. */
@@ -68,6 +72,8 @@ public record Request(
     HOME,
     /** A stop destroys the guest. */
     FORCE,
+    /** The addressee's own firmware state is chosen, in place of the recorded state. */
+    LOCAL,
     /** A fetch accepts that the guest's images were replaced by other files. */
     ACCEPT_DISKS
   }

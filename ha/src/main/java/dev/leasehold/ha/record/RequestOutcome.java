@@ -38,6 +38,29 @@ public record RequestOutcome(Code code, List<String> details, Optional<MoveCause
     STARTED(Severity.INFO, "guest %s was started on %s"),
     STOPPED(Severity.INFO, "guest %s was stopped on %s"),
     STAYS_STOPPED(Severity.INFO, "guest %s does not run, and no host restarts it"),
+    FORGOTTEN(
+        Severity.INFO,
+        "guest %s is forgotten: no host starts it until you have started it by hand. Its UEFI"
+            + " variables and TPM state, if it has any, are kept."),
+    DISKS_FORGOTTEN(
+        Severity.INFO,
+        "guest %s last used %s. A definition with other images is no longer refused, on any host,"
+            + " and its start gives up the data that only these have."),
+    RECORDED_FIRMWARE(
+        Severity.INFO,
+        "If guest %s is started on %s within an hour, it gets the UEFI variables and the TPM state"
+            + " in its record. That start OVERWRITES this host's files, and DISCARDS all that the"
+            + " guest has changed in them, on any host, since the record was written."),
+    LOCAL_FIRMWARE(
+        Severity.INFO,
+        "If guest %s is started on %s within an hour, it gets this host's UEFI variables and TPM"
+            + " state, or empty ones if this host has none. That start DISCARDS the state in the"
+            + " guest's record, and any newer state on another host."),
+    FIRMWARE_AT_RISK(
+        Severity.INFO,
+        "A disk that is encrypted with a key in the TPM, as by BitLocker, may then need its"
+            + " recovery key. Nothing is discarded until you start the guest, and the choice ends"
+            + " if the guest runs anywhere before that."),
     RUNS_ALREADY(Severity.INFO, "guest %s runs on %s already"),
     HAS_LEFT(Severity.INFO, "guest %s no longer runs on %s"),
     HOST_EMPTY(Severity.INFO, "Host %s is empty."),
@@ -99,6 +122,7 @@ public record RequestOutcome(Code code, List<String> details, Optional<MoveCause
             + " destroy it: leasehold stop --force %s"),
     NOT_STARTED(Severity.FAILURE, "guest %s was not started on %s: %s"),
     NOT_STOPPED(Severity.FAILURE, "guest %s was not stopped: %s"),
+    UNCHANGED(Severity.FAILURE, "nothing was changed for guest %s, because %s"),
     HANGS(
         Severity.FAILURE,
         "guest %s was given up, because its disks or the libvirt of %s do not answer; see"

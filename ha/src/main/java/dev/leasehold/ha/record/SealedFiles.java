@@ -124,6 +124,13 @@ record SealedFiles(Records directory, ClusterKey key, UUID cluster) {
     throw new IOException(directory.describe(name) + " is replaced by somebody else all the time");
   }
 
+  /** Removes a file so that a simultaneous change of the key does not bring it back. */
+  static void remove(Records directory, String name) throws IOException {
+    directory.remove(name);
+    directory.remove(STAGED + name);
+    directory.remove(name); // The staged copy may have been renamed between the two removals.
+  }
+
   /**
    * Seals a file with other keys, unless it is missing or has those keys already.
    *

@@ -618,6 +618,10 @@ class GuestStoreTest {
 
     assertThat(store.records()).containsExactly(WEB);
     assertThat(directory.names("")).containsExactly(RecordListing.MARK, name);
+
+    assertThat(command.stage(name, command.read(name).orElseThrow(), both)).isTrue();
+    store.remove(WEB.uuid());
+    assertThat(command.commit(name)).as("removed since it was staged").isFalse();
   }
 
   /** A start is refused if reading or withdrawing the record of its guest fails. */

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.ha.record.GuestRecord.End;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -16,7 +17,11 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** The order of a guest's records under late writes, and beside the files of version 0.5.0. */
 class RecordOrderTest {
@@ -40,6 +45,7 @@ class RecordOrderTest {
     final List<Runnable> held = new ArrayList<>();
     boolean holdsWrites;
     int blindListings;
+    Write beforeRemoval = () -> {};
 
     @Override
     public Optional<byte[]> read(String name) {
@@ -61,7 +67,10 @@ class RecordOrderTest {
     }
 
     @Override
-    public void remove(String name) {
+    public void remove(String name) throws IOException {
+      Write once = beforeRemoval;
+      beforeRemoval = () -> {};
+      once.run();
       files.remove(name);
     }
 
@@ -186,6 +195,38 @@ class RecordOrderTest {
     assertAllRead(lost.ended(End.ON_PURPOSE));
   }
 
+  static Stream<UnaryOperator<GuestRecord>> amendmentsOfOtherHosts() {
+    return Stream.of(
+        RecordOrderTest::attemptOn, it -> it.ended(End.ON_PURPOSE), GuestRecord::forgotten);
+  }
+
+  @ParameterizedTest
+  @MethodSource("amendmentsOfOtherHosts")
+  void theLastFirmwareStateCountsBesideWhatHasMissedIt(UnaryOperator<GuestRecord> amendment)
+      throws IOException {
+    GuestRecord lost = runOn(1, 5).with(runOn(1, 5).firmwareVersion());
+    FirmwareVersion last = lost.firmwareVersion().savedAfterEnd(Map.of());
+    assertThat(kvm1.recordRun(Optional.empty(), lost, archive(1, 1))).isTrue();
+    late(() -> assertThat(kvm2.amend(lost, amendment.apply(lost), archive(2, 1))).isTrue());
+    assertThat(kvm1.amend(lost, lost.with(last), archive(1, 3))).isTrue();
+
+    land();
+
+    assertAllRead(amendment.apply(lost).with(last));
+    GuestArchive merged = kvm3.kept(GUEST).orElseThrow().archive();
+    assertThat(merged.xml(GuestArchive.DEFINED).orElseThrow()).containsExactly(2);
+    assertThat(merged.xml(FirmwareKind.TPM_STATE.part()).orElseThrow()).containsExactly(3);
+  }
+
+  private static GuestArchive archive(int definition, int tpm) throws IOException {
+    return GuestArchive.of(
+        Map.of(
+            GuestArchive.DEFINED,
+            new ByteArrayInputStream(new byte[] {(byte) definition}),
+            FirmwareKind.TPM_STATE.part(),
+            new ByteArrayInputStream(new byte[] {(byte) tpm})));
+  }
+
   @Test
   void aLateUpdateFromAnotherProcessDoesNotUndoTheEndOfItsRun() throws IOException {
     run(kvm1, runOn(1, 5));
@@ -235,6 +276,19 @@ class RecordOrderTest {
     run(daemonOn("kvm2"), runOn(2, 6));
 
     assertThat(share.names(RecordName.PREFIX)).hasSize(1);
+    assertAllRead(runOn(2, 6));
+  }
+
+  @Test
+  void aCleanupSparesARunThatBeginsBeforeOrDuringIt() throws IOException {
+    GuestRecord stopped = runOn(1, 5).ended(End.ON_PURPOSE);
+    run(kvm1, runOn(1, 5));
+    amend(kvm1, stopped);
+    share.beforeRemoval = () -> run(kvm2, runOn(2, 6));
+
+    assertThat(kvm3.removeUnchanged(stopped)).isTrue();
+    assertThat(kvm3.removeUnchanged(stopped)).isFalse();
+
     assertAllRead(runOn(2, 6));
   }
 

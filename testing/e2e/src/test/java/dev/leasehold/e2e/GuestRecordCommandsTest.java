@@ -102,10 +102,7 @@ class GuestRecordCommandsTest {
         .startsWith("no guest is known");
     assertThat(Sandbox.query(() -> leasehold("guests", "web", "--xml")).expect(0).out())
         .isEqualTo(XML);
-    assertThat(leasehold("guests", "web", "--firmware", "local").expect(0).out())
-        .contains("DISCARDS");
-    assertThat(Path.of(box.environment().get("LEASEHOLD_STATE_DIR"), "guests/firmware/" + OLD))
-        .exists();
+    assertThat(leasehold("guests", "web", "--forget").expect(64).err()).contains("HA is off");
 
     store.keep(crashedWeb(NEW), GuestArchive.EMPTY);
     assertThat(leasehold("cleanup", "--dry-run").expect(0).out())

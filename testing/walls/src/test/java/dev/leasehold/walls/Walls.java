@@ -155,6 +155,54 @@ final class Walls {
           .resideInAnyPackage("dev.leasehold.libvirt.client", "dev.leasehold.libvirt.domain")
           .because("a daemon moves guests, through the port GuestMoves");
 
+  /** The methods of the store that write or remove the record of a guest. */
+  private static final Set<String> RECORD_WRITES =
+      Set.of(
+          "recordRun",
+          "amend",
+          "recordDefinition",
+          "announceArrival",
+          "tidy",
+          "withdraw",
+          "remove",
+          "keep",
+          "amendRestored",
+          "acceptRestored",
+          "removeAllBut",
+          "sealAllWith",
+          "removeUnchanged");
+
+  /** The calls of those methods that commands make (decision 0124). */
+  private static final Set<String> RECORD_WRITES_OF_COMMANDS =
+      Set.of(
+          "GuestRecovery.amendRestored", // setup --recover
+          "HostRecovery.acceptRestored", // setup --recover
+          "KeyCommand.removeAllBut", // recovers from a stolen key
+          "KeyCommand.sealAllWith", // changes the seals, and neither content nor order
+          "DeletedGuests.removeUnchanged"); // cleanup
+
+  /** The demo counts as a daemon, because it plays the daemons of two hosts. */
+  static final ArchRule ONLY_DAEMONS_WRITE_RECORDS =
+      noClasses()
+          .that()
+          .resideOutsideOfPackages(
+              "dev.leasehold.ha.record",
+              "dev.leasehold.ha.control",
+              "dev.leasehold.daemon..",
+              "dev.leasehold.cli.demo..")
+          .should()
+          .accessTargetWhere(
+              DescribedPredicate.<JavaAccess<?>>describe(
+                  "a write of a guest's record", Walls::writesRecord))
+          .because("a command writes a request, and the guest's controller writes the record");
+
+  private static boolean writesRecord(JavaAccess<?> access) {
+    String call = access.getOriginOwner().getSimpleName() + "." + access.getName();
+    return Set.of("GuestStore", "GuestRecords").contains(access.getTargetOwner().getSimpleName())
+        && RECORD_WRITES.contains(access.getName())
+        && !RECORD_WRITES_OF_COMMANDS.contains(call);
+  }
+
   /** So do the parts of the module libvirt: the leases of guests know no socket. */
   static final ArchRule LIBVIRT_HAS_NO_CYCLES =
       slices().matching("dev.leasehold.libvirt.(*)..").should().beFreeOfCycles();

@@ -75,6 +75,13 @@ class WallsTest {
   }
 
   @Test
+  void noCommandButRecoveryWritesTheRecordOfAGuest() {
+    Walls.ONLY_DAEMONS_WRITE_RECORDS.check(product);
+    assertThat(violates(Walls.ONLY_DAEMONS_WRITE_RECORDS, ViewSamples.AmendsARecord.class))
+        .isTrue();
+  }
+
+  @Test
   void commandsShowOnlyTheReport() {
     Walls.REPORT_HAS_NO_CYCLES.check(product);
     for (ArchRule rule :

@@ -72,7 +72,7 @@ class RemediesTest {
     String outdated = lab.start("b", "snap").failed().output();
     assertThat(outdated).contains(overlay, "give up all data");
     assertThat(type("b", command(outdated, "leasehold guests snap --forget")).succeeded().output())
-        .contains("It last used " + overlay);
+        .contains("last used " + overlay);
 
     String endangered = lab.start("b", "snap").failed().output();
     assertThat(endangered).contains("To discard all that the guest has written");

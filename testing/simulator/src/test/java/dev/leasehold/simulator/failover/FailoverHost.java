@@ -57,6 +57,8 @@ final class FailoverHost {
      * For a second after another host has replaced a guest's record, a read returns the old one.
      */
     CACHED_READS,
+    /** The removal of a record fails after a minute, as while the guard of a device is held. */
+    HANGING_REMOVALS,
     /** The host stays off after a reset, until it is booted. */
     STAYS_OFF
   }

@@ -3,7 +3,6 @@ package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.ha.record.FirmwareKind;
-import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.lease.HoldMode;
@@ -296,10 +295,14 @@ public final class FailoverRun implements World.Driver {
       somewhere.ifPresent(
           daemon -> hosts.stream().filter(it -> it.daemon().isEmpty()).forEach(daemon::fence));
     } else if (running.isEmpty() || choice == 2) {
-      if (guest.isAtRest() && dice.chance(0.5)) {
-        beCareless(guest);
+      if (dice.chance(0.25)) {
+        somewhere.ifPresent(daemon -> forgetAndStart(daemon.host(), guest));
+      } else {
+        if (guest.isAtRest() && dice.chance(0.33)) {
+          undefineOnLastHost(guest);
+        }
+        somewhere.ifPresent(daemon -> startByHand(daemon, guest));
       }
-      somewhere.ifPresent(daemon -> startByHand(daemon, guest));
     } else if (choice < 5) {
       boolean isPersistent = dice.chance(0.6);
       somewhere.ifPresent(
@@ -363,15 +366,18 @@ public final class FailoverRun implements World.Driver {
     world.records().change(host.machine(), it -> it.withDrained(false));
   }
 
-  /** The administrator forgets a stopped guest, or undefines it on its last host. */
-  private void beCareless(Vm guest) {
+  /** The administrator tries to forget a guest, whatever it is doing, and then to start it. */
+  private void forgetAndStart(FailoverHost host, Vm guest) {
+    world.log(host, "leasehold guests " + guest + " --forget");
+    var _ = commands.ask(host, Request.Kind.FORGET, guest.uuid(), Optional.empty(), Set.of());
+    scheduler.after(
+        dice.between(0, 10) * SECOND, () -> host.daemon().ifPresent(it -> startByHand(it, guest)));
+  }
+
+  private void undefineOnLastHost(Vm guest) {
     Optional<FailoverHost> lastHost =
         guest.lastRun().map(Qemu::host).filter(it -> it.daemon().isPresent());
-    if (dice.chance(0.5)) {
-      world.count("forget");
-      guest.isForgotten();
-      world.records().amend(guest.uuid(), GuestRecord::forgotten);
-    } else if (lastHost.isPresent()) {
+    if (lastHost.isPresent()) {
       world.count("undefine");
       lastHost.get().log("virsh undefine " + guest);
       lastHost.get().files().undefine(guest.uuid());

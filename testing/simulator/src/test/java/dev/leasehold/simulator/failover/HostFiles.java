@@ -100,10 +100,6 @@ final class HostFiles implements LocalDefinitions {
 
   private record Choice(FirmwareChoice state, Instant at) {}
 
-  void choose(UUID guest, FirmwareChoice choice, Instant now) {
-    choices.put(guest, new Choice(choice, now));
-  }
-
   // ---- the port ----
 
   @Override
@@ -251,6 +247,11 @@ final class HostFiles implements LocalDefinitions {
             Optional.ofNullable(files.get(kind))
                 .ifPresent(it -> content.firmware().put(kind, it.value())));
     return content.packed();
+  }
+
+  @Override
+  public void chooseFirmware(UUID guest, FirmwareChoice choice) {
+    choices.put(guest, new Choice(choice, host.now()));
   }
 
   @Override

@@ -2,16 +2,14 @@
 package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.config.RestartPolicy;
-import dev.leasehold.ha.control.FirmwareChoice;
 import dev.leasehold.ha.control.GuestReason;
 import dev.leasehold.ha.control.GuestScheduler;
-import dev.leasehold.ha.control.OverrideCheck;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
-import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.Namesake;
+import dev.leasehold.ha.record.Reply;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Timing;
@@ -23,7 +21,9 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
@@ -63,6 +63,9 @@ public final class Scenario implements World.Driver {
 
   /** What is to happen when the work on a request next reaches a step. */
   private final Map<String, String> ambushes = new TreeMap<>();
+
+  /** For each host, the delays of its next writes and removals of guests' files, in seconds. */
+  private final Map<String, Deque<Long>> delays = new TreeMap<>();
 
   private boolean hasBooted;
 
@@ -153,6 +156,14 @@ public final class Scenario implements World.Driver {
                 world
                     .scheduler()
                     .after(0, () -> Stream.of(line.split("; ")).forEach(this::command)));
+  }
+
+  @Override
+  public Optional<World.LateWrite> lateWrite(FailoverHost host, Vm guest) {
+    return Optional.ofNullable(delays.get(host.toString()))
+        .map(Deque::poll)
+        .filter(seconds -> seconds > 0)
+        .map(seconds -> new World.LateWrite(seconds * World.SECOND, false));
   }
 
   @Override
@@ -367,6 +378,8 @@ public final class Scenario implements World.Driver {
       virsh(host(subject), tokens.get(1), tokens.subList(2, tokens.size()));
     } else if (tokens.getFirst().equals("leasehold")) {
       leasehold(host(subject), tokens.get(1), tokens.subList(2, tokens.size()));
+    } else if (tokens.getFirst().equals("delays")) {
+      delays.put(subject, new ArrayDeque<>(tokens.stream().skip(1).map(Long::valueOf).toList()));
     } else {
       happenTo(host(subject), String.join(" ", tokens));
     }
@@ -423,6 +436,7 @@ public final class Scenario implements World.Driver {
       case "loses the key" -> host.traits().add(FailoverHost.Trait.NO_KEY);
       case "gets the key" -> host.traits().remove(FailoverHost.Trait.NO_KEY);
       case "reads records slowly" -> host.traits().add(FailoverHost.Trait.SLOW_READS);
+      case "hangs in removals" -> host.traits().add(FailoverHost.Trait.HANGING_REMOVALS);
       case "caches records" -> host.traits().add(FailoverHost.Trait.CACHED_READS);
       case "libvirt hangs" -> faults.get().add(SimLibvirt.Fault.HANGS);
       case "libvirt forgets why guests end" -> faults.get().add(SimLibvirt.Fault.FORGETS);
@@ -508,17 +522,22 @@ public final class Scenario implements World.Driver {
     } else if (operands.contains("--pause")) {
       records.change(
           subject, it -> it.withPause(world.now().plusSeconds(Long.parseLong(operands.getLast()))));
-    } else if (operands.contains("--forget")) {
-      override(
-          host,
-          guest.orElseThrow(),
-          () -> records.amend(guest.orElseThrow().uuid(), GuestRecord::forgotten));
-    } else if (operands.contains("--firmware")) {
-      FirmwareChoice choice = FirmwareChoice.valueOf(operands.getLast().toUpperCase(Locale.ROOT));
-      override(
-          host,
-          guest.orElseThrow(),
-          () -> host.files().choose(guest.orElseThrow().uuid(), choice, world.now()));
+    } else if (operands.contains("--forget") || operands.contains("--firmware")) {
+      Request request =
+          commands
+              .ask(
+                  host,
+                  operands.contains("--forget")
+                      ? Request.Kind.FORGET
+                      : Request.Kind.CHOOSE_FIRMWARE,
+                  guest.orElseThrow().uuid(),
+                  Optional.empty(),
+                  operands.contains("local") ? Set.of(Request.Flag.LOCAL) : Set.of())
+              .orElseThrow();
+      while (commands.replyTo(request).filter(Reply::isFinal).isEmpty()
+          && world.violation().isEmpty()) {
+        world.pass(10 * World.MILLI);
+      }
     } else if (operands.contains("--end")) {
       records.change(host.machine(), it -> it.withDrained(false));
     } else if (List.of("drain", "migrate", "start", "stop").contains(command)) {
@@ -549,24 +568,6 @@ public final class Scenario implements World.Driver {
         .flatMap(it -> it.libvirt().leaving(guest).stream())
         .findFirst()
         .orElseThrow();
-  }
-
-  /** Makes a change unless the {@link OverrideCheck} refuses it. */
-  private void override(FailoverHost host, Vm guest, Runnable change) {
-    await(
-        host,
-        () -> {
-          Optional<RecordWithArchive> kept = world.records().kept(guest.uuid());
-          if (kept.isPresent()) {
-            GuestRecord record = kept.get().record();
-            Optional<String> refusal =
-                new OverrideCheck(record, SimOverrideEvidence.read(world, host, record)).refusal();
-            if (refusal.isPresent()) {
-              throw new IOException(refusal.get());
-            }
-          }
-          change.run();
-        });
   }
 
   /** Writes the request of a command that was typed on a host. */

@@ -184,16 +184,6 @@ final class Share {
     return newest.computeIfAbsent(guest, _ -> run(store -> store.kept(guest)));
   }
 
-  /** Changes the record of a guest, if it has one. */
-  void amend(UUID guest, UnaryOperator<GuestRecord> change) {
-    kept(guest)
-        .ifPresent(
-            it -> {
-              var _ =
-                  run(store -> store.amend(it.record(), change.apply(it.record()), it.archive()));
-            });
-  }
-
   Policy policy(String what) {
     return run(store -> store.policy(what));
   }

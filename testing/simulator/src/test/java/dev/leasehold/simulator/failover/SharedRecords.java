@@ -120,6 +120,11 @@ final class SharedRecords implements GuestRecords {
 
     @Override
     public void remove(String name) throws IOException {
+      if (host.traits().contains(FailoverHost.Trait.HANGING_REMOVALS)
+          && files(name).containsKey(name)) {
+        world.scheduler().waitUntil(world.scheduler().now() + 60 * World.SECOND);
+        throw new IOException("the guard is in use");
+      }
       change(name, Optional.empty());
     }
 
@@ -181,7 +186,7 @@ final class SharedRecords implements GuestRecords {
     guest.isRecordedAs(next);
     if (next.run().end() == GuestRecord.End.ON_PURPOSE
         && guest.isDown()
-        && Stream.of(Request.Kind.STOP, Request.Kind.FETCH, Request.Kind.START)
+        && Stream.of(Request.Kind.STOP, Request.Kind.FORGET, Request.Kind.FETCH, Request.Kind.START)
             .anyMatch(it -> world.commands().isOpen(it, guest, host))) {
       guest.isTakenInHand();
     }
@@ -210,6 +215,9 @@ final class SharedRecords implements GuestRecords {
   public boolean amend(GuestRecord read, GuestRecord next, GuestArchive archive)
       throws IOException {
     beforeWrite(Optional.of(read), next);
+    if (next.isForgotten() && !read.isForgotten()) {
+      world.guest(next.uuid()).isForgotten();
+    }
     if (next.run().isArrival() && !read.run().isArrival()) {
       world.count(
           "arrival: recorded "

@@ -3,6 +3,10 @@ package dev.leasehold.simulator.failover;
 
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestArchive;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.EnumMap;
 import java.util.Map;
@@ -21,27 +25,36 @@ record SimArchive(
     Map<FirmwareKind, Integer> firmware) {
 
   static SimArchive of(GuestArchive archive, World world) {
-    Map<String, String> fields = new TreeMap<>();
-    new String(archive.bytes(), StandardCharsets.UTF_8)
-        .lines()
-        .map(line -> line.split("=", 2))
-        .forEach(it -> fields.put(it[0], it[1]));
     Map<FirmwareKind, Integer> firmware = new EnumMap<>(FirmwareKind.class);
     for (FirmwareKind kind : FirmwareKind.values()) {
-      Optional.ofNullable(fields.get(kind.part()))
-          .ifPresent(it -> firmware.put(kind, Integer.parseInt(it)));
+      text(archive, kind.part()).ifPresent(it -> firmware.put(kind, Integer.parseInt(it)));
     }
     Function<String, Optional<SimDefinition>> definition =
-        key -> Optional.ofNullable(fields.get(key)).map(it -> SimDefinition.parse(it, world));
+        key -> text(archive, key).map(it -> SimDefinition.parse(it, world));
     return new SimArchive(definition.apply("running"), definition.apply("defined"), firmware);
   }
 
+  private static Optional<String> text(GuestArchive archive, String part) {
+    try {
+      return archive.xml(part).map(it -> new String(it, StandardCharsets.UTF_8));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
   GuestArchive packed() {
-    StringBuilder text = new StringBuilder();
-    running.ifPresent(it -> text.append("running=").append(it.text()).append('\n'));
-    defined.ifPresent(it -> text.append("defined=").append(it.text()).append('\n'));
-    firmware.forEach(
-        (kind, value) -> text.append(kind.part()).append('=').append(value).append('\n'));
-    return new GuestArchive(text.toString().getBytes(StandardCharsets.UTF_8));
+    Map<String, InputStream> parts = new TreeMap<>();
+    running.ifPresent(it -> parts.put("running", streamOf(it.text())));
+    defined.ifPresent(it -> parts.put("defined", streamOf(it.text())));
+    firmware.forEach((kind, value) -> parts.put(kind.part(), streamOf(value.toString())));
+    try {
+      return GuestArchive.of(parts);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private static InputStream streamOf(String text) {
+    return new ByteArrayInputStream(text.getBytes(StandardCharsets.UTF_8));
   }
 }

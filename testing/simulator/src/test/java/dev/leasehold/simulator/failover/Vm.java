@@ -619,6 +619,7 @@ final class Vm {
 
   /** {@code leasehold guests --forget} also resets the count of restarts. */
   void isForgotten() {
+    world.count("forget");
     restartedAt.clear();
     leftovers.clear();
   }

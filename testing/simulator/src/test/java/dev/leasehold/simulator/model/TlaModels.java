@@ -158,6 +158,7 @@ class TlaModels {
     "a run keeps its epoch, StopStands",
     "a stop leaps, StopStands",
     "amend in the epoch, NoEarlierRun",
+    "merge firmware, FirmwareStands",
     "new id, NewestStays",
     "new id, OneWriter",
     "own files, NoEarlierRun", // All hosts write one file, and the last write wins.
@@ -170,7 +171,13 @@ class TlaModels {
   })
   void guestRecordsGoWrongWithout(String rule, String invariant) throws Exception {
     String[] others =
-        Stream.of("NoEarlierRun", "StopStands", "EndStands", "NewestStays", "OneWriter")
+        Stream.of(
+                "NoEarlierRun",
+                "StopStands",
+                "EndStands",
+                "FirmwareStands",
+                "NewestStays",
+                "OneWriter")
             .filter(it -> !it.equals(invariant))
             .map(it -> "INVARIANT " + it)
             .toArray(String[]::new);
