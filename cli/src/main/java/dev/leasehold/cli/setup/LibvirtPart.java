@@ -122,8 +122,7 @@ final class LibvirtPart {
    */
   static void requireTogether(LeaseholdConfig config, Path directory, Terminal terminal)
       throws Failure {
-    terminal.progress(
-        "checking that this host leaves no other lease store behind");
+    terminal.progress("checking that this host leaves no other lease store behind");
     HostSystem host = HostPorts.system();
     KnownStore next = KnownStore.at(host, new StoreAddress(directory.toString()));
     try {

@@ -139,7 +139,8 @@ final class Participant implements AutoCloseable {
   private void observe(Stamp[] sectors, long at) throws UnsafeStorageException {
     for (Stamp stamp : sectors) {
       if (stamp.equals(Stamp.TORN)) {
-        throw new UnsafeStorageException(Check.SECTOR_ATOMICITY, "a read found parts of two writes in one sector");
+        throw new UnsafeStorageException(
+            Check.SECTOR_ATOMICITY, "a read found parts of two writes in one sector");
       } else if (!stamp.equals(Stamp.NONE)) {
         add(stamp, at);
       }

@@ -165,7 +165,7 @@ record Trial(
             ? "No problem was found, as far as one host can see. Run it on two hosts at the same"
                 + " time, with --hosts 2, before you rely on it."
             : "Safe for leases, if each of the %d hosts says so. A host sees only its own reads."
-.formatted(hosts);
+                .formatted(hosts);
     return verdict + results.stall.map(Trial::caveat).orElse("");
   }
 

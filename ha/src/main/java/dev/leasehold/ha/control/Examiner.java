@@ -33,7 +33,8 @@ record Examiner(Ports ports, GuestLedger ledger) {
         ports.reportBug("the examination of guest " + ledger.uuid(), bug);
       }
       return new Examination(
-          at, ports.nanos(),
+          at,
+          ports.nanos(),
           stopped.or(ledger::record),
           Examination.RecordFile.READ,
           Examination.Policies.DEFAULT,
@@ -51,7 +52,8 @@ record Examiner(Ports ports, GuestLedger ledger) {
             .isEmpty();
     LeaseEvidence leases = LeaseEvidence.read(run, hosts, ports.cluster());
     return new Examination(
-        at, ports.nanos(),
+        at,
+        ports.nanos(),
         Optional.of(run),
         Examination.RecordFile.READ,
         Examination.Policies.DEFAULT,
@@ -76,7 +78,8 @@ record Examiner(Ports ports, GuestLedger ledger) {
     }
     if (stored.isEmpty()) {
       return new Examination(
-          at, ports.nanos(),
+          at,
+          ports.nanos(),
           stored,
           file,
           Examination.Policies.DEFAULT,
@@ -97,7 +100,15 @@ record Examiner(Ports ports, GuestLedger ledger) {
     boolean isTakenInHand = leases.liveSuccessors().isEmpty() && isTakenInHand(record);
     Optional<GuestRecord> arrived = mayHaveMigrated ? arrived(record, hosts) : Optional.empty();
     return new Examination(
-        at, ports.nanos(), stored, file, policies, leases, isTakenInHand, arrived, Optional.empty());
+        at,
+        ports.nanos(),
+        stored,
+        file,
+        policies,
+        leases,
+        isTakenInHand,
+        arrived,
+        Optional.empty());
   }
 
   /** See {@link Examination#arrived}. */

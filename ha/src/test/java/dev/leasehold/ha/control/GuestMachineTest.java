@@ -403,7 +403,8 @@ class GuestMachineTest {
               LeaseEvidence.LaterUse.UNKNOWN));
     }
     return new Examination(
-        nanos, nanos,
+        nanos,
+        nanos,
         Optional.of(run),
         Examination.RecordFile.READ,
         Examination.Policies.DEFAULT,
