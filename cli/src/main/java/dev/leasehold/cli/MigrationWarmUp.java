@@ -42,14 +42,6 @@ final class MigrationWarmUp implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
   private static final Log NO_LOG = (_, _) -> {};
 
-  /** The parts of libvirt's status file that matter for leases (docs/spec/libvirt-lockd.md 7.4). */
-  private static final String STATUS =
-      """
-      <domstatus state='%s' reason='%s' pid='%d'><job async='%s' phase='%s' flags='0x3'/>
-      <domain id='1'><name>%s</name><uuid>%s</uuid><devices><disk type='file' device='disk'>
-      <source file='%s'/><target dev='vda'/></disk></devices></domain></domstatus>
-      """;
-
   private final Path statusFiles;
   private final Wanted.Disk disk;
   private final LeaseManager manager;
@@ -81,7 +73,7 @@ final class MigrationWarmUp implements AutoCloseable {
             () -> new HostFacts("", false, 0),
             PromiseNetwork.NONE,
             Optional::empty,
-            NO_LOG::log);
+            NO_LOG);
     DiskLeases.World world =
         new DiskLeases.World(
             HostPorts.tasks(), HostPorts.processes(), HostPorts.clock(), statusFiles);
@@ -124,9 +116,16 @@ final class MigrationWarmUp implements AutoCloseable {
     leases.acquire(guest, disk);
   }
 
+  /** Writes what matters for leases of libvirt's status file (docs/spec/libvirt-lockd.md 7.4). */
   private void writeStatus(String state, String reason, String job, String phase)
       throws IOException {
-    String xml = STATUS.formatted(state, reason, guest.pid(), job, phase, NAME, GUEST, disk.path());
+    String xml =
+        """
+        <domstatus state='%s' reason='%s' pid='%d'><job async='%s' phase='%s' flags='0x3'/>
+        <domain id='1'><name>%s</name><uuid>%s</uuid><devices><disk type='file' device='disk'>
+        <source file='%s'/><target dev='vda'/></disk></devices></domain></domstatus>
+        """
+            .formatted(state, reason, guest.pid(), job, phase, NAME, GUEST, disk.path());
     Path next = Files.writeString(statusFiles.resolve(NAME + ".new"), xml);
     Files.move(next, statusFiles.resolve(NAME + ".xml"), StandardCopyOption.ATOMIC_MOVE);
   }
