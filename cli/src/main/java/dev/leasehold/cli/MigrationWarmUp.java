@@ -9,6 +9,7 @@ import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.LeaseManager;
@@ -23,7 +24,6 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.UUID;
@@ -126,8 +126,8 @@ final class MigrationWarmUp implements AutoCloseable {
         <source file='%s'/><target dev='vda'/></disk></devices></domain></domstatus>
         """
             .formatted(state, reason, guest.pid(), job, phase, NAME, GUEST, disk.path());
-    Path next = Files.writeString(statusFiles.resolve(NAME + ".new"), xml);
-    Files.move(next, statusFiles.resolve(NAME + ".xml"), StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.replace(
+        statusFiles.resolve(NAME + ".xml"), xml.getBytes(StandardCharsets.UTF_8), 0600);
   }
 
   /** Waits until the hand-over has ended, so that this host has the disk for itself. */

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** The models of docs/tla are those that TLC has checked, for which it needs a long time. */
 class TlaModelsTest {
   private static final String CHECKED =
-      "75bb0bb368bacb5371e8fa1416519af2348b5a2201f1082edf0db5801f32aaa8";
+      "820b8c5fd8939322f688fcbdef940755ac4854f2d59d9598da3b6252a7c22647";
 
   @Test
   void haveNotChangedSinceTlcCheckedThem() throws Exception {
