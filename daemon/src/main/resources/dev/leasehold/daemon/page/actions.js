@@ -10,9 +10,6 @@ const paragraph = text => el("p", {}, text);
 const field = (label, input) => el("label", { class: "field" }, label, input);
 const option = (value, ...label) => el("option", { value }, label);
 
-/** "leasehold home" makes one request for each guest. */
-const ONE_BY_ONE = "If you close the page, the guest that is moving arrives, and the others stay.";
-
 /** Returns an option for each host, the one with the most free memory first. */
 function hostOptions(hosts) {
   const free = host => Math.max(0, host.memory_mib - host.used_mib);
@@ -21,7 +18,7 @@ function hostOptions(hosts) {
 }
 
 /** Opens the dialog of a command that moves guests. */
-function move({ title, label, body, verb, hint, options = [], operands = () => [] }) {
+function move({ title, label, body, verb, options = [], operands = () => [] }) {
   const method = el("select", { name: "method" },
     option("", "Migrate live"),
     option("--cold", "Migrate live, or else reboot"),
@@ -31,7 +28,7 @@ function move({ title, label, body, verb, hint, options = [], operands = () => [
     label,
     body: [body, field("Method", method)],
     command: () => ({ verb, options: [...options, method.value], operands: operands() }),
-    progress: { canCancel: true, hint },
+    progress: { canCancel: true },
     hasDryRun: true,
   });
 }
@@ -89,7 +86,6 @@ export const bringHome = host => move({
   label: "Bring home",
   body: paragraph(`The guests whose home is ${host.name} move back there, one after the other.`),
   verb: "home",
-  hint: ONE_BY_ONE,
   options: [`--host=${host.name}`],
 });
 
@@ -98,7 +94,6 @@ export const sendAllHome = () => move({
   label: "Send home",
   body: paragraph("Each guest that is away moves back to its home, whether or not the filters show it."),
   verb: "home",
-  hint: ONE_BY_ONE,
 });
 
 export const drain = host => move({

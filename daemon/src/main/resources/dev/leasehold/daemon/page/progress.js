@@ -19,11 +19,10 @@ let count = 0;
  * @param canCancel whether the card can send a Ctrl-C, for which the command gets a terminal
  * @param mustFinish whether the command does the work itself, and so has to outlive the page
  * @param offer returns a button that the card shows unless the command has succeeded
- * @param hint says what becomes of the work when the page is closed
  */
-export function follow(title, argv, { canCancel, mustFinish, offer, hint }) {
+export function follow(title, argv, { canCancel, mustFinish, offer }) {
   const process = spawn([...(mustFinish ? ["setsid", "--fork", "--wait"] : []), ...argv], { pty: Boolean(canCancel) });
-  const command = { key: ++count, title, process, canCancel, offer, hint, state: "running", output: "" };
+  const command = { key: ++count, title, process, canCancel, offer, state: "running", output: "" };
   const update = (state, text = "") => {
     command.state = state;
     command.output += text;
@@ -55,7 +54,7 @@ function card(command) {
       state === "running" && command.canCancel && button("cancel", "Cancel", cancel),
       !isRunning && button("dismiss", "Dismiss", dismiss)),
     output && el("div", { class: "output", tabindex: 0 }, el("pre", {}, output)),
-    isRunning && note(command.hint ?? "This continues if you close the page."));
+    isRunning && note("This continues if you close the page."));
 }
 
 export const drawProgress = () => draw(byId("jobs"), [...commands].map(card));

@@ -103,6 +103,9 @@ public interface GuestMoves {
   Optional<String> obstacleToFetch(RecordWithArchive kept, boolean isItsHostAlive)
       throws IOException;
 
+  /** Says why the paths of a guest of this host do not lead to the disks that it had. */
+  Optional<String> obstacleOfOwnDisks(RecordWithArchive kept) throws IOException;
+
   /** Returns a stopped guest's record with the files that have replaced its disks, if any have. */
   GuestRecord acceptingReplacedDisks(GuestRecord record);
 

@@ -157,8 +157,7 @@ final class Start extends Operation {
     GuestRecord record = kept.record();
     LeaseEvidence leases = LeaseEvidence.read(record, snapshot.hosts(), ports.cluster());
     boolean failsOver = starts() && canFailOver(record, leases, snapshot);
-    Optional<String> obstacle =
-        failsOver || isHere(record) ? Optional.empty() : obstacleToFetch(kept, snapshot);
+    Optional<String> obstacle = failsOver ? Optional.empty() : obstacleToDefinition(kept, snapshot);
     if (obstacle.isPresent() || job.isCancelled()) {
       return refused(record, obstacle.orElse("the request was cancelled"));
     }
@@ -188,6 +187,19 @@ final class Start extends Operation {
             record,
             obstacle.orElse(
                 "it has ended again, or its record has just changed; see \"leasehold guests\""));
+  }
+
+  /** Says why the guest must not be started here by its persistent definition, or be fetched. */
+  private Optional<String> obstacleToDefinition(RecordWithArchive kept, ClusterSnapshot snapshot)
+      throws IOException {
+    if (!isHere(kept.record())) {
+      return obstacleToFetch(kept, snapshot);
+    }
+    // The guest's own host may have been given another file or mount, too.
+    String remedy =
+        ". Only if you have replaced a disk on purpose, run on host %s: virsh start %s"
+            .formatted(here(), ShellWord.of(name()));
+    return starts() ? moves().obstacleOfOwnDisks(kept).map(it -> it + remedy) : Optional.empty();
   }
 
   private Optional<String> obstacleToFetch(RecordWithArchive kept, ClusterSnapshot snapshot)

@@ -420,6 +420,14 @@ public final class LibvirtMoves implements GuestMoves {
   }
 
   @Override
+  public Optional<String> obstacleOfOwnDisks(RecordWithArchive kept) throws IOException {
+    DiskIdentities here = new DiskIdentities(Path.of(config.diskLeaseDir()));
+    return StartPlan.persistentIn(kept.archive())
+        .flatMap(xml -> GuestFiles.parse(xml.getBytes(StandardCharsets.UTF_8)))
+        .flatMap(it -> here.refusal(kept.record().withDisksOf(it), it, /* isSameHost= */ true));
+  }
+
+  @Override
   public GuestRecord acceptingReplacedDisks(GuestRecord record) {
     return new DiskIdentities(Path.of(config.diskLeaseDir())).acceptingReplacedDisks(record);
   }

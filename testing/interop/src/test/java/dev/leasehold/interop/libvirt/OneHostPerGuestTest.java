@@ -131,6 +131,9 @@ class OneHostPerGuestTest {
   private void theGuestThatNeverRanIsFetched() {
     cluster.awaitState("spare", "stopped");
     lab.sh("a", "cp -p %s %1$s.new; mv %1$s.new %1$s".formatted(SPARE));
+    assertThat(lab.leasehold("b", "start", "spare", "laba").failed().output())
+        .as("its own host checks its disks, too")
+        .contains(SPARE, "virsh start spare");
     assertThat(lab.leasehold("b", "migrate", "spare").failed().output()).contains("--accept-disks");
     lab.leasehold("b", "migrate", "spare", "--accept-disks").succeeded();
     assertThat(lab.sh("b", "virsh snapshot-list spare --name")).isEqualTo("installed");

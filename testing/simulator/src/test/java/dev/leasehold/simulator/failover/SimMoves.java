@@ -333,6 +333,11 @@ final class SimMoves implements GuestMoves {
   }
 
   @Override
+  public Optional<String> obstacleOfOwnDisks(RecordWithArchive kept) {
+    return Optional.empty(); // Simulated disks are never replaced.
+  }
+
+  @Override
   public GuestRecord acceptingReplacedDisks(GuestRecord record) {
     return record; // Simulated disks are never replaced.
   }
