@@ -68,7 +68,7 @@ class ShareWriterTest {
 
       assertThat(host.until("leasehold events --json | grep -z 'autostart_skipped.*spoilt'"))
           .contains("/etc/secret", "cannot be read");
-      host.until("leasehold events --json | grep -z 'autostart_skipped.*through a link'");
+      host.until("leasehold events | grep 'autostart_skipped.*linked.qcow2 leads through a link'");
       host.until("test -e /root/notified");
       assertThat(host.ok("stat -c %U /etc/secret.qcow2").strip()).isEqualTo("root");
       assertThat(host.ok("stat -c %U /etc/secret").strip()).isEqualTo("root");

@@ -857,10 +857,20 @@ final class GuestController {
 
   private Optional<String> startAfterOutage(GuestView view, Decision chosen) throws IOException {
     Optional<Examination> found = confirm(view, chosen);
-    return found.isEmpty()
-        ? Optional.empty()
-        : starter.startAfterOutage(
+    if (found.isEmpty()) {
+      return Optional.empty();
+    }
+    Optional<String> _ = gate.takeRefusal(); // It belongs to an earlier start.
+    Optional<String> failure =
+        starter.startAfterOutage(
             view.note().outage().orElseThrow(), found.get().leases(), view.hosts().orElseThrow());
+    // After a reboot, this start has taken the place of the guest's autostart.
+    Optional<GuestNote.Autostart> replaced =
+        view.note().autostart().filter(_ -> note().autostart().isEmpty());
+    if (failure.isPresent() && replaced.isPresent()) {
+      reportNotAutostarted(replaced.get(), gate.takeRefusal().orElse(failure.get()));
+    }
+    return failure;
   }
 
   private void forgetOutage(GuestView view) {

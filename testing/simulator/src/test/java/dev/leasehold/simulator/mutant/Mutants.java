@@ -137,6 +137,10 @@ final class Mutants {
             .patch("ha", "placement.Veto", "!record.run().watchdog() && !loss.isHostOff()", "false")
             .inScenario("fencing/a-host-without-a-watchdog-freezes.txt")
             .causing("runs-twice"),
+        Mutant.of("guests: a start does not wait for the last host's firmware state")
+            .patch("ha", "control.FirmwareRules", "!last.isFinal() && mayBeRecorded", "false")
+            .inScenario("firmware/the-last-host-cannot-record-the-state.txt")
+            .causing("old-firmware"),
         Mutant.of("guests: the files of a transient guest are not held open")
             .patch(
                 "ha", "control.HeldFirmware", "return isAwaitedBy(kept.record())", "return false")
@@ -152,10 +156,6 @@ final class Mutants {
                 "control.FirmwareRules",
                 "if (!isNewest(copy)) {",
                 "if (copy.written().isEmpty()) {")
-            .causing("old-firmware"),
-        Mutant.of("guests: a start does not wait for the last host's firmware state")
-            .patch("ha", "control.FirmwareRules", "!last.isFinal() && mayBeRecorded", "false")
-            .from(28)
             .causing("old-firmware"),
         Mutant.of("guests: the firmware state is not saved after the end of a run")
             .patch(
