@@ -48,7 +48,7 @@ final class LiveMove extends MoveAttempt {
      * The destination prepares for the guest, and the list of snapshots is parked in the record.
      */
     PREPARING,
-    /** libvirt forgets the snapshots. If the move were given up now, their list would be lost. */
+    /** The list of snapshots is removed from libvirt, so this move must now run to its end. */
     FORGETTING_SNAPSHOTS,
     /** The guest's images are checked, and its definitions for the destination are made. */
     CHECKING,
@@ -183,7 +183,7 @@ final class LiveMove extends MoveAttempt {
    * daemon does not answer, the migration is tried all the same, and libvirt decides.
    */
   private void prepareDestination() throws IOException {
-    // This call comes first in any case, because a migration would wait for a libvirt that hangs.
+    // The destination's libvirt is always asked first, because a migration would hang with it.
     boolean isNeeded =
         move.moves().hasNamesakeOn(move.guest, host)
             || record.stream()

@@ -134,7 +134,7 @@ abstract sealed class MoveAttempt permits ColdMove, LiveMove {
     return record.isOf(move.ports.settings().machine(), move.run);
   }
 
-  /** Returns the offer of a host; empty unless that host is alive and has HA. */
+  /** Returns a host's offer to take guests; empty unless that host is alive and has HA. */
   static Optional<GuestStore.Offer> offerOf(Move move, String host) {
     return move.job.desk().cluster().last().stream()
         .flatMap(it -> it.liveFacts().liveOffers().stream())

@@ -202,7 +202,7 @@ final class RequestDesk {
       }
     }
     publish();
-    // On a lease device a removal may wait for the guard and fail, so nothing else waits for it.
+    // Requests are removed last, because on a lease device that may wait for the device's guard.
     for (UUID request : obsolete) {
       ports.requesting().requests().remove(request);
     }

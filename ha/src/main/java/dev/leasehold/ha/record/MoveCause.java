@@ -33,7 +33,7 @@ public record MoveCause(Code code, List<String> details, Optional<MoveCause> nex
     TRANSIENT_DISK(
         "libvirt does not migrate a guest with a transient disk, and a shutdown would discard the"
             + " data on that disk; shut the guest down yourself"),
-    /** The detail is the record's list of what binds the guest to its host. */
+    /** The detail names what binds the guest to its host, as the guest's record lists it. */
     BOUND("it has %s"),
     NO_CONNECTION(
         "the connection to %s fails; mend it, or add --restart to shut the guest down and start it"
@@ -69,7 +69,7 @@ public record MoveCause(Code code, List<String> details, Optional<MoveCause> nex
 
     // ---- against a cold move ----
     COLD_NOT_ALLOWED("to shut it down and start it elsewhere, add --cold"),
-    /** The next cause says why. */
+    /** The guest cannot move cold. {@link MoveCause#next} has the reason. */
     NOT_COLD("it cannot be moved cold"),
     PAUSED("it is paused, and so cannot shut down"),
     NO_RECORD(

@@ -128,7 +128,7 @@ public final class Requests {
         try {
           replies.put(item.get("request", UUID::fromString), Reply.of(item));
         } catch (DamagedRecordException e) {
-          // A newer version has used a code that this one lacks. That must hide no other reply.
+          // A newer Leasehold has written an unknown code, which must not hide the other replies.
         }
       }
     }
