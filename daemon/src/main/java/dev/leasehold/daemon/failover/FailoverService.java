@@ -40,8 +40,11 @@ import dev.leasehold.ha.host.LocalGuests;
 import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.HostLoad;
+import dev.leasehold.ha.record.Bulletin;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.PublishedAlarms;
+import dev.leasehold.ha.record.PublishedGuests;
 import dev.leasehold.ha.record.Requests;
 import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.lease.Member;
@@ -256,7 +259,8 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
           () -> {
             if (!retired) {
               FailoverOutlook checked = outlook.orElseThrow();
-              offers.orElseThrow().update(checked.verdicts(), checked.diskFault());
+              PublishedAlarms alarms = PublishedAlarms.NONE;
+              offers.orElseThrow().update(checked.verdicts(), checked.diskFault(), bulletin(alarms));
               shown.take(offers.orElseThrow().survey(), store.orElseThrow());
             }
           },
@@ -285,6 +289,10 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
           }
         },
         scheduler.wakeSignal());
+  }
+
+  private Bulletin bulletin(PublishedAlarms alarms) {
+    return new Bulletin(alarms, PublishedGuests.NONE);
   }
 
   /** Jobs are not kept on the system disk, whose failure may be the reason for a drain. */

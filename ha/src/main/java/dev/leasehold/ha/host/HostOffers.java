@@ -4,6 +4,7 @@ package dev.leasehold.ha.host;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.ha.control.GuestScheduler;
 import dev.leasehold.ha.control.Ports;
+import dev.leasehold.ha.record.Bulletin;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.Offer;
@@ -61,7 +62,7 @@ public final class HostOffers {
    *     does not keep this host from trying to start a guest that no other host takes
    * @throws ClusterKeyException for as long as this host has no usable key
    */
-  public void update(Verdicts verdicts, Optional<FailoverObstacle> diskFault) throws IOException {
+  public void update(Verdicts verdicts, Optional<FailoverObstacle> diskFault, Bulletin bulletin) throws IOException {
     Optional<Member> me = ports.cluster().member();
     if (me.isEmpty()) {
       return;
@@ -78,7 +79,7 @@ public final class HostOffers {
     if (isDue
         || last.filter(it -> it.verdicts().equals(verdicts) && it.obstacle().equals(obstacle))
             .filter(it -> it.room().committed() == committed || guests.isAnyStarting())
-            .filter(it -> it.agents().equals(agents))
+            .filter(it -> it.agents().equals(agents) && it.bulletin().equals(bulletin))
             .isEmpty()) {
       HostInventory host = new HostInventory();
       MemoryCapacity room =
@@ -94,7 +95,8 @@ public final class HostOffers {
               verdicts,
               keys,
               obstacle,
-              agents);
+              agents,
+              bulletin);
       store.offer(offer);
       last = Optional.of(offer);
     }

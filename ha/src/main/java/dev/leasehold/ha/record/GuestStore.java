@@ -133,10 +133,11 @@ public final class GuestStore implements GuestRecords {
       Verdicts verdicts,
       List<String> keys,
       Optional<FailoverObstacle> obstacle,
-      List<Integer> agents) {
+      List<Integer> agents,
+      Bulletin bulletin) {
     private static final Duration FRESH = Duration.ofMinutes(3);
 
-    /** Creates an offer that names no guest agents. */
+    /** Creates an offer that names no guest agents, and has an empty bulletin. */
     public Offer(
         String machine,
         String host,
@@ -147,7 +148,7 @@ public final class GuestStore implements GuestRecords {
         Verdicts verdicts,
         List<String> keys,
         Optional<FailoverObstacle> obstacle) {
-      this(machine, host, member, at, room, fences, verdicts, keys, obstacle, List.of());
+      this(machine, host, member, at, room, fences, verdicts, keys, obstacle, List.of(), Bulletin.EMPTY);
     }
 
     /** Whether the host has renewed this offer so recently that its daemon probably still runs. */
@@ -157,7 +158,7 @@ public final class GuestStore implements GuestRecords {
 
     /** Returns this offer with another amount of free memory. */
     public Offer withRoom(MemoryCapacity left) {
-      return new Offer(machine, host, member, at, left, fences, verdicts, keys, obstacle, agents);
+      return new Offer(machine, host, member, at, left, fences, verdicts, keys, obstacle, agents, bulletin);
     }
   }
 
@@ -708,7 +709,8 @@ public final class GuestStore implements GuestRecords {
         offer.find("record_format").isPresent()
             ? offer.find("unfit").map(FailoverObstacle::of)
             : Optional.of(FailoverObstacle.NOT_UPGRADED),
-        offer.all("agent", Integer::parseInt));
+        offer.all("agent", Integer::parseInt),
+        Bulletin.in(offer));
   }
 
   /** Replaces the offer of a host. */
@@ -727,6 +729,7 @@ public final class GuestStore implements GuestRecords {
             .putAll("agent", offer.agents().stream().map(String::valueOf).toList())
             .putAll("keys", offer.keys());
     offer.verdicts().putInto(fields);
+    offer.bulletin().putInto(fields);
     offer.obstacle().ifPresent(obstacle -> fields.put("unfit", obstacle.message()));
     SealedFiles files = files();
     String name = HOST + offer.machine();

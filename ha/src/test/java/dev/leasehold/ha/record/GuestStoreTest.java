@@ -132,7 +132,7 @@ class GuestStoreTest {
             Verdicts.NONE,
             key.ids(),
             Optional.empty(),
-            List.of(42, 43));
+            List.of(42, 43), Bulletin.EMPTY);
     store.offer(offer);
     assertThat(store.offers()).contains(offer);
   }

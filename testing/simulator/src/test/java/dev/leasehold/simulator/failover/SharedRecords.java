@@ -4,6 +4,7 @@ package dev.leasehold.simulator.failover;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.Records;
+import dev.leasehold.ha.record.Bulletin;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
@@ -317,7 +318,7 @@ final class SharedRecords implements GuestRecords {
             verdicts,
             List.of(),
             Optional.empty(),
-            agents);
+            agents, Bulletin.EMPTY);
     store.offer(offer);
   }
 
