@@ -22,9 +22,12 @@ public final class GuestText {
     return state.name().toLowerCase(Locale.ROOT).replace('_', ' ');
   }
 
-  /** Says whether leases keep other hosts off the guest's disks. */
+  /** Says whether leases keep other hosts off the guest's disks, or the disks need no lease. */
   public static String disks(Guest guest) {
-    return guest.isProtected() ? "protected" : "NOT PROTECTED";
+    if (!guest.isProtected()) {
+      return "NOT PROTECTED";
+    }
+    return guest.localDisk().isPresent() ? "local" : "protected";
   }
 
   /** Says whether the guest has high availability, and whether that would work now. */

@@ -124,10 +124,13 @@ public record Report(
    *
    * @param uuid tells guests of one name apart; empty for a guest that has no record
    * @param host the name of the host that has the guest, or that had it last
-   * @param isProtected whether leases protect all its writable disks from split brain
+   * @param isProtected whether each of its writable disks has a lease, or is local and needs none
    * @param failoverAt when the guest is going to be started on another host, if that is known
    * @param cause explains the state, or why the guest cannot fail over; may be empty
    * @param home the name of the host where the guest belongs; empty if it is retired or not known
+   * @param localDisk the path of a disk of the guest, if its disks are local and need no lease
+   * @param memoryMib the memory that its definition declares, if that is known
+   * @param runningSince since when the guest runs on its host; empty unless it is known to run
    */
   public record Guest(
       String name,
@@ -138,9 +141,12 @@ public record Report(
       Ha ha,
       Optional<Instant> failoverAt,
       String cause,
-      Optional<String> home) {
+      Optional<String> home,
+      Optional<String> localDisk,
+      Optional<Long> memoryMib,
+      Optional<Instant> runningSince) {
 
-    /** Creates a guest whose home is not known. */
+    /** Creates a guest on shared storage whose home, memory and start are not known. */
     public Guest(
         String name,
         Optional<UUID> uuid,
@@ -150,7 +156,19 @@ public record Report(
         Ha ha,
         Optional<Instant> failoverAt,
         String cause) {
-      this(name, uuid, state, host, isProtected, ha, failoverAt, cause, Optional.empty());
+      this(
+          name,
+          uuid,
+          state,
+          host,
+          isProtected,
+          ha,
+          failoverAt,
+          cause,
+          Optional.empty(),
+          Optional.empty(),
+          Optional.empty(),
+          Optional.empty());
     }
 
     /** Whether the guest has a home, and is on another host. */
@@ -192,11 +210,35 @@ public record Report(
 
     /** Returns this guest with another cause. */
     public Guest because(String other) {
-      return new Guest(name, uuid, state, host, isProtected, ha, failoverAt, other, home);
+      return new Guest(
+          name,
+          uuid,
+          state,
+          host,
+          isProtected,
+          ha,
+          failoverAt,
+          other,
+          home,
+          localDisk,
+          memoryMib,
+          runningSince);
     }
 
     private Guest unprotected() {
-      return new Guest(name, uuid, state, host, false, ha, failoverAt, cause, home);
+      return new Guest(
+          name,
+          uuid,
+          state,
+          host,
+          false,
+          ha,
+          failoverAt,
+          cause,
+          home,
+          localDisk,
+          memoryMib,
+          runningSince);
     }
   }
 

@@ -25,7 +25,10 @@ class GuestTableTest {
         Guest.Ha.ON,
         Optional.empty(),
         "",
-        Optional.of(home));
+        Optional.of(home),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty());
   }
 
   @Test

@@ -329,7 +329,11 @@ final class ClusterOverview {
                     ha,
                     decision.failoverAt(),
                     reason.isEmpty() ? move.or(() -> obstacle).orElse("") : reason,
-                    cluster.flatMap(it -> new Homes(it.facts()).of(record))));
+                    cluster.flatMap(it -> new Homes(it.facts()).of(record)),
+                    Optional.empty(),
+                    Optional.of(record.guest().memory()).filter(it -> it > 0),
+                    Optional.of(record.run().since().truncatedTo(ChronoUnit.SECONDS))
+                        .filter(_ -> seemsToRun && !wasReset)));
   }
 
   /**
