@@ -8,8 +8,8 @@ import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.daemon.events.HostAlarms;
-import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.ha.control.ClusterSnapshot;
 import dev.leasehold.ha.control.Decision;
@@ -46,10 +46,10 @@ import java.util.stream.Collectors;
  * Turns what the controllers know into the daemon's report: the states of all guests of the
  * cluster, and the hosts that are offline. A report never waits for the storage. Thread-safe.
  */
-final class ClusterOverview {
+public final class ClusterOverview {
   private static final String WAS_RESET = "was reset, and its former leases have yet to expire";
 
-  private final DaemonContext context;
+  private final LeaseManager manager;
   private final Ports ports;
   private final GuestScheduler scheduler;
   private final Optional<FailoverOutlook> outlook;
@@ -64,14 +64,16 @@ final class ClusterOverview {
   private long reportedAt;
 
   /**
+   * Creates the overview of one daemon.
+   *
    * @param outlook empty on a host without HA
    */
-  ClusterOverview(
-      DaemonContext context,
+  public ClusterOverview(
+      LeaseManager manager,
       Ports ports,
       GuestScheduler scheduler,
       Optional<FailoverOutlook> outlook) {
-    this.context = context;
+    this.manager = manager;
     this.ports = ports;
     this.scheduler = scheduler;
     this.outlook = outlook;
@@ -80,7 +82,7 @@ final class ClusterOverview {
   // ---- other hosts ----
 
   /** Reports unresponsive hosts from the same snapshot that changes the states of their guests. */
-  void reportUnresponsiveHosts() {
+  void reportUnresponsiveHosts(HostAlarms alarms) {
     Optional<ClusterSnapshot> fresh =
         scheduler.lastSnapshot().filter(it -> it.readAt() != reportedAt && !it.keys().isEmpty());
     // Storage that refuses this host's renewal may refuse those of the others, too.
@@ -91,7 +93,6 @@ final class ClusterOverview {
       return;
     }
     reportedAt = fresh.get().readAt();
-    HostAlarms alarms = context.events().hosts();
     fresh.get().hosts().all().entrySet().stream()
         .filter(host -> host.getValue() == Liveness.UNRESPONSIVE)
         .map(Map.Entry::getKey)
@@ -101,7 +102,7 @@ final class ClusterOverview {
   }
 
   private Optional<LockspaceView> lockspace() {
-    return context.manager().lockspaces().find(FailoverService.LOCKSPACE);
+    return manager.lockspaces().find(FailoverService.LOCKSPACE);
   }
 
   /** Whether a problem of the cluster may last although the report lacks it. */
@@ -145,7 +146,7 @@ final class ClusterOverview {
    * a new offer.
    */
   private boolean isBack(Offer offer) {
-    return context.manager().lockspaces().hostsIfKnown(FailoverService.LOCKSPACE).stream()
+    return manager.lockspaces().hostsIfKnown(FailoverService.LOCKSPACE).stream()
         .filter(host -> host.state() == HostState.LIVE || host.state() == HostState.UNKNOWN)
         .anyMatch(host -> HostNames.mayBeOf(host.ownerName().toString(), offer.host()));
   }
@@ -177,7 +178,7 @@ final class ClusterOverview {
   // ---- the report ----
 
   /** Adds the guests, the offline hosts and the problems of failover to a report. */
-  void report(Report.Builder report) {
+  public void report(Report.Builder report) {
     // Storage that refuses only writes can still be read, but its heartbeats then prove nothing.
     boolean isOutage = lockspace().filter(LockspaceView::survivesOutage).isPresent();
     Optional<ClusterSnapshot> cluster =
@@ -197,7 +198,7 @@ final class ClusterOverview {
       if (guest.decision().state() == GuestState.DELETED) {
         report.addDeletedGuest(guest.record().guest().name());
       }
-      if (guest.isDown(context.clock().bootNanos(), ports.settings().rebootWait())) {
+      if (guest.isDown(ports.clock().bootNanos(), ports.settings().rebootWait())) {
         Problem down = down(guest.record(), guest.decision().message(ports.daemon()::shown));
         report.addProblem(
             switch (guest.decision().reason()) {

@@ -248,7 +248,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
                     libvirt.libvirt()));
     Optional<HostOffers> offers =
         store.map(it -> new HostOffers(ports, scheduler, it, config.fenceCommand().isPresent()));
-    ClusterOverview shown = new ClusterOverview(context, ports, scheduler, outlook);
+    ClusterOverview shown = new ClusterOverview(context.manager(), ports, scheduler, outlook);
     overview = Optional.of(shown);
     if (hasHa) {
       fitness.update(scheduler::mayLibvirtBeAutostarting, guests::isHostShuttingDown);
@@ -260,7 +260,9 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
             if (!retired) {
               FailoverOutlook checked = outlook.orElseThrow();
               PublishedAlarms alarms = PublishedAlarms.NONE;
-              offers.orElseThrow().update(checked.verdicts(), checked.diskFault(), bulletin(alarms));
+              offers
+                  .orElseThrow()
+                  .update(checked.verdicts(), checked.diskFault(), bulletin(alarms));
               shown.take(offers.orElseThrow().survey(), store.orElseThrow());
             }
           },
@@ -276,7 +278,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
               .lastSnapshot()
               .filter(now -> before.filter(now.facts()::hasSameGuestsAndPolicies).isEmpty())
               .ifPresent(_ -> checkWanted.raise());
-          shown.reportUnresponsiveHosts();
+          shown.reportUnresponsiveHosts(context.events().hosts());
         },
         readWanted);
     repeat(

@@ -62,7 +62,8 @@ public final class HostOffers {
    *     does not keep this host from trying to start a guest that no other host takes
    * @throws ClusterKeyException for as long as this host has no usable key
    */
-  public void update(Verdicts verdicts, Optional<FailoverObstacle> diskFault, Bulletin bulletin) throws IOException {
+  public void update(Verdicts verdicts, Optional<FailoverObstacle> diskFault, Bulletin bulletin)
+      throws IOException {
     Optional<Member> me = ports.cluster().member();
     if (me.isEmpty()) {
       return;

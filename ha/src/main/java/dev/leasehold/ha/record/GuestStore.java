@@ -148,7 +148,18 @@ public final class GuestStore implements GuestRecords {
         Verdicts verdicts,
         List<String> keys,
         Optional<FailoverObstacle> obstacle) {
-      this(machine, host, member, at, room, fences, verdicts, keys, obstacle, List.of(), Bulletin.EMPTY);
+      this(
+          machine,
+          host,
+          member,
+          at,
+          room,
+          fences,
+          verdicts,
+          keys,
+          obstacle,
+          List.of(),
+          Bulletin.EMPTY);
     }
 
     /** Whether the host has renewed this offer so recently that its daemon probably still runs. */
@@ -158,7 +169,8 @@ public final class GuestStore implements GuestRecords {
 
     /** Returns this offer with another amount of free memory. */
     public Offer withRoom(MemoryCapacity left) {
-      return new Offer(machine, host, member, at, left, fences, verdicts, keys, obstacle, agents, bulletin);
+      return new Offer(
+          machine, host, member, at, left, fences, verdicts, keys, obstacle, agents, bulletin);
     }
   }
 

@@ -132,7 +132,8 @@ class GuestStoreTest {
             Verdicts.NONE,
             key.ids(),
             Optional.empty(),
-            List.of(42, 43), Bulletin.EMPTY);
+            List.of(42, 43),
+            Bulletin.EMPTY);
     store.offer(offer);
     assertThat(store.offers()).contains(offer);
   }

@@ -318,7 +318,8 @@ final class SharedRecords implements GuestRecords {
             verdicts,
             List.of(),
             Optional.empty(),
-            agents, Bulletin.EMPTY);
+            agents,
+            Bulletin.EMPTY);
     store.offer(offer);
   }
 
