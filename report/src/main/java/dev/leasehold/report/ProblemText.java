@@ -12,6 +12,7 @@ import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Makes sentences of problems, for the terminal, the status page, events and the log. No other
@@ -126,9 +127,45 @@ public final class ProblemText {
     }
     String guest = problem.get(Field.GUEST);
     if (problem.kind().isDowntime()) {
-      return "for details, run: leasehold why " + (guest.isEmpty() ? "GUEST" : ShellWord.of(guest));
+      return "for details, run: " + why(guest);
     }
     return "for details, run \"leasehold check\", and read the log: journalctl -u leasehold";
+  }
+
+  /** Returns the command that explains the state of a guest. */
+  public static String why(String guest) {
+    return "leasehold why " + (guest.isEmpty() ? "GUEST" : ShellWord.of(guest));
+  }
+
+  /**
+   * Says in one line what is wrong.
+   *
+   * @param alike the problems of one incident that have the same kind; at least one
+   */
+  public static String summary(List<Problem> alike) {
+    Problem first = alike.getFirst();
+    if (first.kind() == ProblemKind.GUEST_WITHOUT_LEASES) {
+      return oneLine(reportedBy(first) + withoutLeases(alike).message());
+    }
+    if (first.kind() == ProblemKind.DISK_UNAVAILABLE && alike.size() > 1) {
+      HolderNames guests = new HolderNames();
+      alike.stream().map(Problem::subject).distinct().forEach(guests::addGuest);
+      return oneLine(
+          guests.describe("cannot use its disks on ", "cannot use their disks on ")
+              + first.get(Field.STORAGE));
+    }
+    return oneLine(message(first));
+  }
+
+  /** Says in one line what to do, and on which host; empty if the problem needs no attention. */
+  public static Optional<String> action(Problem problem) {
+    return Optional.of(oneLine(reportedBy(problem) + remedy(problem)))
+        .filter(_ -> problem.needsAttention());
+  }
+
+  /** Names the host that "this host" means in the words of a problem that another host found. */
+  private static String reportedBy(Problem problem) {
+    return problem.reporter().map(host -> "on " + host + ": ").orElse("");
   }
 
   /** A problem's own remedy replaces that of its kind, unless the latter quotes it. */
@@ -137,7 +174,10 @@ public final class ProblemText {
     String remedy = problem.get(Field.REMEDY);
     boolean isQuoted =
         problem.kind() == ProblemKind.IMAGE_DENIED || problem.kind() == ProblemKind.OTHER;
-    return remedy.isEmpty() || isQuoted ? usual : new Words(usual.message(), remedy);
+    String message = reportedBy(problem) + usual.message();
+    return remedy.isEmpty() || isQuoted
+        ? new Words(message, usual.separator(), usual.remedy())
+        : new Words(message, remedy);
   }
 
   private static Words wordsOfKind(Problem problem) {
@@ -228,8 +268,8 @@ public final class ProblemText {
                   + " lockspace");
       case HOST_SILENT ->
           new Words(
-              "host %s (host id %s) is unresponsive: its heartbeat on the storage has stopped%s"
-                  .formatted(host, problem.get(Field.HOST_ID), where(problem)),
+              "host %s is unresponsive: its heartbeat on the storage has stopped%s"
+                  .formatted(host, where(problem)),
               "check that host, and its path to the storage");
       case FENCE_FAILED ->
           new Words(cause, "check that host, and confirm it as fenced only if its power is off");
@@ -261,6 +301,9 @@ public final class ProblemText {
       case GUEST_DOWN ->
           new Words("guest %s, %s, is DOWN: %s".formatted(guest, describeLoss(problem), cause));
       case GUEST_HALTED -> new Words("guest %s is halted, because %s".formatted(guest, cause));
+      case DISK_UNAVAILABLE ->
+          new Words(
+              "guest %s cannot use its disk %s: %s".formatted(guest, file, cause), CHECK_STORAGE);
       case IMAGE_DENIED ->
           new Words(
               "guest %s gets I/O errors, because the owner or the mode of its image %s has changed"
@@ -286,7 +329,7 @@ public final class ProblemText {
               "after its maintenance, run there: leasehold drain --end");
       case HOST_OFFLINE ->
           new Words(
-              "host %s is offline since %s"
+              "host %s has been down since %s"
                   .formatted(
                       host,
                       problem.time(Field.SINCE).map(ClockTime::withDate).orElse(UNKNOWN_TIME)),
@@ -325,8 +368,8 @@ public final class ProblemText {
               "\"leasehold check\" shows which guests are affected");
       case STORAGE_OUTAGE ->
           new Words(
-              "the storage of %s has not answered since %s; guests are kept for now, because %s, but %s"
-                  .formatted(store, since(problem), cause, stopTimes(problem)),
+              "the storage of %s has not answered since %s; the guests of this host keep running, but %s"
+                  .formatted(store, since(problem), stopTimes(problem)),
               "bring the storage back");
       case STORAGE_FULL ->
           new Words(

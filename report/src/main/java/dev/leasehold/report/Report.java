@@ -27,6 +27,8 @@ import java.util.stream.Stream;
  * @param outages one entry if this host has a delta lease in the store
  * @param deletedGuests the names of the guests that an administrator has forgotten or undefined
  * @param problems the problems, the worst first
+ * @param problemsOfOthers the problems that other live hosts have found on themselves
+ * @param endedIncidents the incidents that have ended in the last day, the latest first
  */
 public record Report(
     ThisHost host,
@@ -36,12 +38,46 @@ public record Report(
     List<Outage> outages,
     List<Guest> guests,
     List<String> deletedGuests,
-    List<Problem> problems) {
+    List<Problem> problems,
+    List<Problem> problemsOfOthers,
+    List<EndedIncident> endedIncidents) {
 
   /** Returns this report with other problems. */
   public Report withProblems(List<Problem> others) {
-    return new Report(host, hosts, offline, stores, outages, guests, deletedGuests, others);
+    return new Report(
+        host,
+        hosts,
+        offline,
+        stores,
+        outages,
+        guests,
+        deletedGuests,
+        others,
+        problemsOfOthers,
+        endedIncidents);
   }
+
+  /** Returns this report with other guests. */
+  public Report withGuests(List<Guest> others) {
+    return new Report(
+        host,
+        hosts,
+        offline,
+        stores,
+        outages,
+        others,
+        deletedGuests,
+        problems,
+        problemsOfOthers,
+        endedIncidents);
+  }
+
+  /**
+   * An incident that is over.
+   *
+   * @param summary what has happened, to each guest and for how long, in words for people
+   */
+  public record EndedIncident(String id, String summary, Instant since, Instant ended) {}
 
   /**
    * The host whose daemon has made the report.
@@ -258,6 +294,8 @@ public record Report(
     guests = List.copyOf(guests);
     deletedGuests = List.copyOf(deletedGuests);
     problems = List.copyOf(problems);
+    problemsOfOthers = List.copyOf(problemsOfOthers);
+    endedIncidents = List.copyOf(endedIncidents);
   }
 
   /** Returns the problems of one kind. */
@@ -286,6 +324,8 @@ public record Report(
     private final List<Guest> guests = new ArrayList<>();
     private final List<String> deletedGuests = new ArrayList<>();
     private final List<Problem> problems = new ArrayList<>();
+    private final List<Problem> problemsOfOthers = new ArrayList<>();
+    private final List<EndedIncident> endedIncidents = new ArrayList<>();
     private Optional<Problem> obstacle = Optional.empty();
     private Optional<Instant> joinedBy = Optional.empty();
     private Optional<String> watchdogOff = Optional.empty();
@@ -359,9 +399,14 @@ public record Report(
       offline.add(host);
     }
 
-    /** Adds a problem. */
+    /** Adds a problem that this host or another host has found. */
     public void addProblem(Problem problem) {
-      problems.add(problem);
+      (problem.reporter().isPresent() ? problemsOfOthers : problems).add(problem);
+    }
+
+    /** Adds an incident that is over. */
+    public void addEndedIncident(EndedIncident incident) {
+      endedIncidents.add(incident);
     }
 
     /** Combines the guests that have records with what this host knows of its own guests. */
@@ -423,7 +468,9 @@ public record Report(
           outages,
           allGuests(),
           deletedGuests,
-          problems.stream().sorted(Comparator.comparing(Problem::severity).reversed()).toList());
+          problems.stream().sorted(Comparator.comparing(Problem::severity).reversed()).toList(),
+          problemsOfOthers,
+          endedIncidents);
     }
   }
 }

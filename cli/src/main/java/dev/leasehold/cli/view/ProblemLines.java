@@ -7,45 +7,95 @@ import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.status.Headline;
+import dev.leasehold.report.status.Incident;
+import dev.leasehold.report.status.Incidents;
 import java.time.Instant;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/** The problems as {@code status} prints them below its first line. */
+/** The incidents as {@code status} prints them below its first line. */
 final class ProblemLines {
   /** More problems of one kind would push the other kinds off the screen. */
   private static final int MAX_OF_A_KIND = 10;
 
-  private ProblemLines() {}
+  private final StringBuilder text = new StringBuilder();
+  private final Map<ProblemKind, Integer> counts = new EnumMap<>(ProblemKind.class);
+  private final Headline headline;
+  private final boolean all;
+  private final Instant now;
+  private int leftOut;
 
-  /** Returns two lines for each problem: its severity, kind and beginning, and its sentence. */
-  static String of(List<Problem> problems, Headline headline, boolean all, Instant now) {
-    StringBuilder text = new StringBuilder();
-    Map<ProblemKind, Integer> counts = new EnumMap<>(ProblemKind.class);
-    int leftOut = 0;
-    for (ProblemText.Line line : Headline.ordered(problems)) {
-      if (!all && counts.merge(line.problem().kind(), 1, Integer::sum) > MAX_OF_A_KIND) {
-        leftOut++;
-      } else {
-        String sentence = line.problem().isDanger() ? line.labelled() : line.sentence();
-        boolean isQuoted = text.isEmpty() && headline.quotesProblem();
-        text.append(heading(line.problem(), now))
-            .append(isQuoted ? ": see the first line" : "\n    " + sentence)
-            .append('\n');
-      }
-    }
-    return text + (leftOut == 0 ? "" : "further problems: " + leftOut + "; --all lists them\n");
+  private ProblemLines(Headline headline, boolean all, Instant now) {
+    this.headline = headline;
+    this.all = all;
+    this.now = now;
   }
 
-  private static String heading(Problem problem, Instant now) {
-    String severity = problem.severity().name();
+  /** Returns a paragraph for each incident, with its consequences below its cause. */
+  static String of(List<Incident> incidents, Headline headline, boolean all, Instant now) {
+    ProblemLines lines = new ProblemLines(headline, all, now);
+    incidents.forEach(lines::add);
+    return lines.text
+        + (lines.leftOut == 0 ? "" : "further problems: " + lines.leftOut + "; --all lists them\n");
+  }
+
+  private void add(Incident incident) {
+    if (incident.ended().isPresent()) {
+      text.append(
+          "over      from %s to %s\n    %s\n"
+              .formatted(
+                  ClockTime.of(incident.since().orElseThrow(), now),
+                  ClockTime.of(incident.ended().get(), now),
+                  incident.summary()));
+      return;
+    }
+    List<ProblemText.Line> lines = ProblemText.lines(incident.problems());
+    ProblemText.Line cause = lines.getFirst();
+    if (!hasRoomFor(cause)) {
+      leftOut += lines.size() - 1;
+      return;
+    }
+    text.append(heading(incident, cause.problem()));
+    if (Incidents.hostOf(incident.id()).isPresent()) {
+      if (!headline.line().contains(incident.summary())) {
+        text.append("\n    ").append(incident.summary());
+      }
+      text.append("\n    what to do: ").append(incident.action().orElse("nothing at present"));
+      text.append("\n    - ").append(sentence(cause));
+    } else {
+      text.append(
+          headline.line().contains(cause.sentence())
+              ? ": see the first line"
+              : "\n    " + sentence(cause));
+    }
+    lines.stream()
+        .skip(1)
+        .filter(this::hasRoomFor)
+        .forEach(it -> text.append("\n    - ").append(sentence(it)));
+    text.append('\n');
+  }
+
+  private boolean hasRoomFor(ProblemText.Line line) {
+    boolean fits = all || counts.merge(line.problem().kind(), 1, Integer::sum) <= MAX_OF_A_KIND;
+    leftOut += fits ? 0 : 1;
+    return fits;
+  }
+
+  private static String sentence(ProblemText.Line line) {
+    return line.problem().isDanger() ? line.labelled() : line.sentence();
+  }
+
+  private String heading(Incident incident, Problem problem) {
+    boolean isOrdinary = incident.problems().stream().noneMatch(Problem::needsAttention);
     return "%-8s  %s%s%s"
         .formatted(
-            problem.needsAttention() ? severity : severity.toLowerCase(Locale.ROOT),
+            isOrdinary
+                ? problem.severity().name().toLowerCase(Locale.ROOT)
+                : incident.level().name(),
             problem.kind().text(),
-            problem.time(Field.SINCE).map(at -> " since " + ClockTime.of(at, now)).orElse(""),
+            incident.since().map(at -> " since " + ClockTime.of(at, now)).orElse(""),
             problem.time(Field.MUTED).map(at -> ", muted at " + ClockTime.of(at, now)).orElse(""));
   }
 }

@@ -22,6 +22,7 @@ import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.Headline;
+import dev.leasehold.report.status.Incidents;
 import dev.leasehold.report.status.LeaseQuery;
 import dev.leasehold.storage.Reason;
 import java.nio.file.Files;
@@ -96,7 +97,14 @@ public final class StatusCommand extends Subcommand {
       Reports reports = Reports.of(directory, terminal);
       FullReport report = reports.ask(Detail.VERDICT, LeaseQuery.NOTHING).report();
       Headline headline = report.headline();
-      return printForMonitor(terminal, headline.level(), headline.lineWithCause(report.problems()));
+      String action =
+          Incidents.open(report.problems(), report.report()).stream()
+              .limit(1)
+              .flatMap(it -> it.action().stream())
+              .map("; "::concat)
+              .findFirst()
+              .orElse("");
+      return printForMonitor(terminal, headline.level(), headline.line() + action);
     }
     Detail detail = all || json ? Detail.ALL_LEASES : Detail.STATUS;
     View view = View.of(directory, detail, terminal);
@@ -140,7 +148,7 @@ public final class StatusCommand extends Subcommand {
 
   /** Prints one line in the format of Nagios. */
   private static int printForMonitor(Terminal terminal, Headline.Level level, String line) {
-    terminal.print("LEASEHOLD " + level + " - " + line + "\n");
+    terminal.print("LEASEHOLD " + level.forMonitor() + " - " + line + "\n");
     return level.number();
   }
 

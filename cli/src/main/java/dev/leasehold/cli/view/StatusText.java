@@ -17,6 +17,7 @@ import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.status.FullReport;
+import dev.leasehold.report.status.Incidents;
 import dev.leasehold.report.verdict.SeenHost;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -48,7 +49,8 @@ public final class StatusText {
     String noHosts = isCurrent && !view.directory().isDefault() ? "no hosts\n" : "";
     return Stream.of(
             report.headline().line() + "\n",
-            ProblemLines.of(report.problems(), report.headline(), all, now),
+            ProblemLines.of(
+                Incidents.of(report.problems(), report.report()), report.headline(), all, now),
             notCurrent(view.staleness()),
             HostTable.of(view, now).orElse(noHosts),
             view.clusterReport()

@@ -109,7 +109,7 @@ final class ViewJson {
 
   static Status status(View view, boolean all) throws Failure {
     return new Status(
-        view.report().headline().json(view.report().problems()),
+        view.report().headline().json(),
         view.report().problems(),
         view.directory().path(),
         LeaseDirectory.LOCKSPACE,

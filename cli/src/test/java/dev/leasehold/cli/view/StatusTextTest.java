@@ -27,6 +27,8 @@ import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.Headline;
+import dev.leasehold.report.status.Incident;
+import dev.leasehold.report.status.Incidents;
 import dev.leasehold.report.verdict.LeaseUsage;
 import dev.leasehold.run.local.RunRecord;
 import java.io.IOException;
@@ -146,13 +148,14 @@ class StatusTextTest {
       problems.add(ProblemKind.RECORD_FAILS.problem().because("r" + i).with(Field.SINCE, now));
     }
     Headline headline = Headline.of(new LeaseUsage(true, "protected"), problems, Optional.empty());
+    List<Incident> incidents = Incidents.of(problems, Optional.empty());
     String time = ClockTime.of(now, now);
 
-    assertThat(ProblemLines.of(problems, headline, false, now))
+    assertThat(ProblemLines.of(incidents, headline, false, now))
         .startsWith("WARNING   record_fails since " + time + ": see the first line\n")
-        .contains("\n    r9\nwarning   journal_lost, muted at " + time + "\n    gone\n")
+        .contains("\n    - r9\nwarning   journal_lost, muted at " + time + "\n    gone\n")
         .endsWith("further problems: 2; --all lists them\n");
-    assertThat(ProblemLines.of(problems, headline, true, now)).contains("\n    r11\n");
+    assertThat(ProblemLines.of(incidents, headline, true, now)).contains("\n    - r11\n");
   }
 
   @Test

@@ -74,6 +74,12 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     CAUSE,
     /** What an administrator can do, in words for people. */
     REMEDY,
+    /** The hosts on which guests are going to be restarted, in words for people. */
+    DESTINATION,
+    /** Present only if a lasting obstacle keeps a guest from being restarted. */
+    BLOCKED,
+    /** The other host that has found and published the problem. */
+    REPORTED_BY,
     /** Present only while the problem is muted: the time of the mute, in ISO 8601. */
     MUTED
   }
@@ -122,7 +128,14 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
 
   /** Whether the other problem has the same kind and subject. */
   public boolean isSameAs(Problem other) {
-    return kind == other.kind && subject().equals(other.subject());
+    return kind == other.kind
+        && subject().equals(other.subject())
+        && reporter().equals(other.reporter());
+  }
+
+  /** Returns the other host that has found this problem; empty if this host has found it. */
+  public Optional<String> reporter() {
+    return Optional.ofNullable(fields.get(Field.REPORTED_BY));
   }
 
   /** Whether this problem is critical or of unknown severity, be it muted or not. */

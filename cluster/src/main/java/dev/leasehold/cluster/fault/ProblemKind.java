@@ -111,6 +111,9 @@ public enum ProblemKind {
    */
   GUEST_HALTED(Severity.WARNING),
 
+  /** The storage of a disk of a guest of this host hangs, or answers with errors. */
+  DISK_UNAVAILABLE(Severity.CRITICAL),
+
   /** The QEMU of a guest of this host may no longer write one of its shared images. */
   IMAGE_DENIED(Severity.CRITICAL),
   /** The image of a guest of this host was removed or replaced while the guest runs. */
@@ -296,6 +299,7 @@ public enum ProblemKind {
     return switch (this) {
       case GUEST_DOWN,
           GUEST_HALTED,
+          DISK_UNAVAILABLE,
           FAILOVER_COMING,
           FENCING_NEEDED,
           NO_FAILOVER,
@@ -309,6 +313,32 @@ public enum ProblemKind {
   /** Returns the name as it is written, e.g. {@code lease_at_risk}. */
   public String text() {
     return name().toLowerCase(Locale.ROOT);
+  }
+
+  /** Whether this kind is found in what the hosts have written to the store. */
+  public boolean isOfCluster() {
+    return switch (this) {
+      case GUEST_DOWN,
+          FAILOVER_COMING,
+          FENCING_NEEDED,
+          NO_FAILOVER,
+          HOST_SILENT,
+          FENCE_FAILED,
+          HOST_OFFLINE,
+          HOST_DRAINED,
+          HOST_UNFIT,
+          HOST_UNPROTECTED,
+          HOST_IGNORES_LEASE,
+          HOST_WITHOUT_HA,
+          HOST_LOSS_NOT_COVERED,
+          NO_CARRIER,
+          GUEST_RECORD_DAMAGED,
+          NAMESAKE,
+          NAMESAKE_HAS_RUN,
+          DUPLICATE_UUID ->
+          true;
+      default -> false;
+    };
   }
 
   /**

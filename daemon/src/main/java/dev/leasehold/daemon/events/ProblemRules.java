@@ -91,32 +91,6 @@ public final class ProblemRules {
     };
   }
 
-  /** Whether this kind is found in what the hosts have written to the store. */
-  public static boolean isOfCluster(ProblemKind kind) {
-    return switch (kind) {
-      case GUEST_DOWN,
-          FAILOVER_COMING,
-          FENCING_NEEDED,
-          NO_FAILOVER,
-          HOST_SILENT,
-          FENCE_FAILED,
-          HOST_OFFLINE,
-          HOST_DRAINED,
-          HOST_UNFIT,
-          HOST_UNPROTECTED,
-          HOST_IGNORES_LEASE,
-          HOST_WITHOUT_HA,
-          HOST_LOSS_NOT_COVERED,
-          NO_CARRIER,
-          GUEST_RECORD_DAMAGED,
-          NAMESAKE,
-          NAMESAKE_HAS_RUN,
-          DUPLICATE_UUID ->
-          true;
-      default -> false;
-    };
-  }
-
   /** Whether only a host that renews its lease can find that a problem of this kind has ended. */
   static boolean needsStorage(ProblemKind kind) {
     return switch (kind) {
@@ -137,7 +111,7 @@ public final class ProblemRules {
           IMAGE_DENIED,
           IMAGE_REMOVED ->
           true;
-      default -> isOfHostLease(kind) || isOfCluster(kind);
+      default -> isOfHostLease(kind) || kind.isOfCluster();
     };
   }
 

@@ -346,7 +346,7 @@ public final class ProblemTracker {
             .anyMatch(it -> ProblemRules.isOfHostLease(it.kind()));
     if (isCutOff) {
       openExcept(found.stream().map(ProblemRules::key).collect(Collectors.toSet())).stream()
-          .filter(it -> ProblemRules.isOfCluster(it.kind()) && it.get(Field.UNTIL).isEmpty())
+          .filter(it -> it.kind().isOfCluster() && it.get(Field.UNTIL).isEmpty())
           .filter(it -> !current(it).orElseThrow().isInherited)
           .forEach(all::add);
     }

@@ -20,6 +20,7 @@ import dev.leasehold.ha.control.Ports;
 import dev.leasehold.ha.control.RecordProblem;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.Homes;
+import dev.leasehold.ha.placement.Placement;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
@@ -199,7 +200,8 @@ public final class ClusterOverview {
         report.addDeletedGuest(guest.record().guest().name());
       }
       if (guest.isDown(ports.clock().bootNanos(), ports.settings().rebootWait())) {
-        Problem down = down(guest.record(), guest.decision().message(ports.daemon()::shown));
+        Problem lost = down(guest.record(), guest.decision().message(ports.daemon()::shown));
+        Problem down = guest.decision().isDown() ? lost.with(Field.BLOCKED, true) : lost;
         report.addProblem(
             switch (guest.decision().reason()) {
               case HALTED -> down.with(Field.END, "halted");
@@ -216,7 +218,9 @@ public final class ClusterOverview {
         .map(GuestScheduler.Status::record)
         .filter(it -> isFromFormerHostId(it, cluster))
         .forEach(it -> formerIds.put(it.run().host(), it.run().member().hostId()));
-    upcomingFailovers(guests, formerIds).forEach(report::addProblem);
+    upcomingFailovers(guests, formerIds).stream()
+        .map(it -> cluster.map(known -> withDestinations(it, all, known)).orElse(it))
+        .forEach(report::addProblem);
     cluster.ifPresent(it -> reportHosts(it, report));
     scheduler.problems().forEach(it -> report.addProblem(problemOf(it, ports.settings().store())));
     refusals.forEach(report::addProblem);
@@ -435,6 +439,26 @@ public final class ClusterOverview {
                                         + id))
                     .orElse(problem))
         .toList();
+  }
+
+  /**
+   * Names the hosts to which a failover would bring the guests now, if each guest has such a host.
+   */
+  private static Problem withDestinations(
+      Problem failover, List<GuestScheduler.Status> all, ClusterSnapshot cluster) {
+    List<GuestRecord> leaving =
+        all.stream()
+            .filter(it -> it.decision().failoverAt().isPresent())
+            .map(GuestScheduler.Status::record)
+            .filter(it -> it.run().host().equals(failover.get(Field.HOST)))
+            .toList();
+    List<Placement.Choice> choices = new Placement(cluster.facts()).of(leaving);
+    List<String> hosts =
+        choices.stream().flatMap(it -> it.target().stream()).map(Offer::host).toList();
+    return hosts.isEmpty() || hosts.size() < leaving.size()
+        ? failover
+        : failover.with(
+            Field.DESTINATION, Placement.listed(hosts.stream().distinct().sorted().toList()));
   }
 
   private static Problem upcomingFailover(List<Guest> ofOneHost) {

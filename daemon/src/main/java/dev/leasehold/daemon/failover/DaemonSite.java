@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.ParsedFiles;
 import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
@@ -153,7 +154,9 @@ final class DaemonSite implements Ports.DaemonPort {
 
   @Override
   public void reportDown(GuestRecord lost, String cause) {
-    context.problems().beginOrRestate(ClusterOverview.down(lost, cause));
+    context
+        .problems()
+        .beginOrRestate(ClusterOverview.down(lost, cause).with(Problem.Field.BLOCKED, true));
   }
 
   @Override

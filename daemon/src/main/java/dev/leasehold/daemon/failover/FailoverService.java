@@ -15,7 +15,6 @@ import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.PlaceholderClaim;
-import dev.leasehold.daemon.events.ProblemRules;
 import dev.leasehold.daemon.libvirt.ClusterService;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
@@ -564,7 +563,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
       return report.offline().stream().anyMatch(it -> it.name().equals(problem.subject()));
     }
     return config.restarts().isOn()
-        && ProblemRules.isOfCluster(problem.kind())
+        && problem.kind().isOfCluster()
         && overview.map(it -> it.mayPersist(problem, report)).orElse(true);
   }
 

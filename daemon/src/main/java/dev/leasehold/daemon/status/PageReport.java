@@ -224,9 +224,9 @@ final class PageReport {
         daemon.version(),
         now,
         ClockTime.of(now, now),
-        status.headline(problems).json(problems),
+        status.headline(problems).json(),
         problems,
-        Headline.ordered(problems).stream().map(PageReport::problemRow).toList(),
+        ProblemText.lines(problems).stream().map(PageReport::problemRow).toList(),
         guests
             .filter(_ -> audience == Audience.ROOT)
             .map(GuestSource::hostLoads)
@@ -249,13 +249,13 @@ final class PageReport {
 
   static ProblemRow problemRow(ProblemText.Line line) {
     Problem problem = line.problem();
-    Headline.AsJson text = Headline.jsonOf(line);
+
     boolean hasMute =
         problem.kind().canBeMuted() && (problem.needsAttention() || problem.isMuted());
     return new ProblemRow(
-        text.level(),
-        text.words(),
-        text.remedy(),
+        Headline.levelOf(problem),
+        ProblemText.message(problem),
+        ProblemText.action(problem),
         problem.isMuted(),
         Optional.of(List.of(problem.kind().text(), problem.subject())).filter(_ -> hasMute));
   }

@@ -366,9 +366,8 @@ class StatusPageLayoutTest {
             .put("clock", "12:04:05")
             .putPOJO(
                 "verdict",
-                new Headline(
-                        Headline.Level.CRITICAL, "guest web-shop-7 is DOWN: " + NOTE, false, false)
-                    .json(List.of()))
+                new Headline(Headline.Level.CRITICAL, "guest web-shop-7 is DOWN: " + NOTE, false)
+                    .json())
             .putPOJO("lockspaces", List.of(lockspace))
             .putPOJO("offline_hosts", List.of())
             .putPOJO("drained_hosts", List.of())

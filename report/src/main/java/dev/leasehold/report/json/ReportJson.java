@@ -69,7 +69,7 @@ public final class ReportJson {
 
   record Versioned(int version) {}
 
-  /** The whole report. */
+  /** The whole report. A daemon of version 0.5.0 omits the optional members. */
   record ReportForm(
       int version,
       Report.ThisHost host,
@@ -79,7 +79,9 @@ public final class ReportJson {
       List<Report.Outage> outages,
       List<Report.Guest> guests,
       List<String> deletedGuests,
-      List<Problem> problems) {
+      List<Problem> problems,
+      Optional<List<Problem>> problemsOfOthers,
+      Optional<List<Report.EndedIncident>> endedIncidents) {
     static ReportForm of(Report report) {
       return new ReportForm(
           VERSION,
@@ -92,14 +94,25 @@ public final class ReportJson {
           report.outages(),
           report.guests(),
           report.deletedGuests(),
-          report.problems());
+          report.problems(),
+          Optional.of(report.problemsOfOthers()),
+          Optional.of(report.endedIncidents()));
     }
 
     Report report() {
       List<StoreAddress> addresses =
           stores.stream().map(it -> new StoreAddress(it.path())).toList();
       return new Report(
-          host, hosts, offlineHosts, addresses, outages, guests, deletedGuests, problems);
+          host,
+          hosts,
+          offlineHosts,
+          addresses,
+          outages,
+          guests,
+          deletedGuests,
+          problems,
+          problemsOfOthers.orElse(List.of()),
+          endedIncidents.orElse(List.of()));
     }
   }
 

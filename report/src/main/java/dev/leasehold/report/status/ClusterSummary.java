@@ -47,12 +47,34 @@ final class ClusterSummary {
     return started.stream().allMatch(ClusterSummary::runs);
   }
 
+  /**
+   * Returns the level that the guests alone justify. A guest that is paused, or is down and has no
+   * HA, is as an administrator has left it, and so is one whose problem is muted.
+   */
+  Headline.Level level() {
+    boolean isAnyAwaited =
+        started.stream()
+            .filter(it -> !runs(it) && it.state() != Guest.State.PAUSED)
+            .filter(it -> it.state() != Guest.State.FAILED || it.ha() != Guest.Ha.OFF)
+            .anyMatch(it -> !isMuted(it.name()));
+    boolean isCoverUnknown =
+        !report.host().covered().orElse(false)
+            && started.stream().anyMatch(it -> it.ha() != Guest.Ha.OFF);
+    if (isAnyAwaited) {
+      return Headline.Level.WARNING;
+    }
+    return allRun() && neededHosts().isEmpty() && !isCoverUnknown && !mayLackGuests()
+        ? Headline.Level.OK
+        : Headline.Level.NOTICE;
+  }
+
+  private boolean isMuted(String subject) {
+    return report.problems().stream().anyMatch(it -> it.isMuted() && it.subject().equals(subject));
+  }
+
   /** Returns both answers as one sentence, which is safe to print. */
   String sentence() {
-    if (started.isEmpty()) {
-      return mayLackGuests() ? "all known guests are stopped" : "all guests are stopped";
-    }
-    return Printable.line(guests() + ", and " + cover());
+    return Printable.line(started.isEmpty() ? guests() : guests() + cover());
   }
 
   private static boolean runs(Guest guest) {
@@ -63,14 +85,18 @@ final class ClusterSummary {
     return report.problems().stream().anyMatch(problem -> HIDE_GUESTS.contains(problem.kind()));
   }
 
-  private String guests() {
+  /** Says how many guests run. */
+  String guests() {
+    if (started.isEmpty()) {
+      return mayLackGuests() ? "All known guests are stopped" : "All guests are stopped";
+    }
     int count = started.size();
     String noun =
         (mayLackGuests() ? "known " : "")
             + (count < report.guests().size() ? "started " : "")
             + (count == 1 ? "guest" : "guests");
     if (allRun()) {
-      return count == 1 ? "the only " + noun + " runs" : "all " + count + " " + noun + " run";
+      return count == 1 ? "The only " + noun + " runs" : "All " + count + " " + noun + " run";
     }
     long running = started.stream().filter(ClusterSummary::runs).count();
     String others =
@@ -88,25 +114,24 @@ final class ClusterSummary {
   private String cover() {
     List<String> needed = neededHosts();
     if (needed.size() > MAX_NAMED_HOSTS) {
-      return "there are " + needed.size() + " hosts that the cluster cannot lose";
+      return ", but " + needed.size() + " hosts must not fail";
     }
     if (!needed.isEmpty()) {
-      return "the cluster cannot lose host " + String.join(" or ", needed);
+      return ", but " + String.join(" and ", needed) + " must not fail";
     }
     long withoutHa = started.stream().filter(guest -> guest.ha() == Guest.Ha.OFF).count();
     if (withoutHa == started.size()) {
-      return withoutHa == 1 ? "it has no HA" : "none has HA";
+      return withoutHa == 1 ? ", without HA" : ", all without HA";
     }
     // The failover check covers only the guests that run.
     if (mayLackGuests() || started.stream().anyMatch(it -> !runs(it) && it.ha() != Guest.Ha.OFF)) {
-      return "it is not known whether the cluster can lose a host";
+      return ", and it is not known whether a host may fail";
     }
     if (!report.host().covered().orElse(false)) {
-      return "the failover check has yet to show that the cluster can lose a host";
+      return ", but the failover check has yet to show that a host may fail";
     }
     String exempt = withoutHa == 1 ? "1 guest has" : withoutHa + " guests have";
-    return "the cluster can lose any one host"
-        + (withoutHa == 0 ? "" : ", but " + exempt + " no HA");
+    return ", and any one host may fail" + (withoutHa == 0 ? "" : ", but " + exempt + " no HA");
   }
 
   /** Returns the names of the hosts whose guests would not all fail over. */

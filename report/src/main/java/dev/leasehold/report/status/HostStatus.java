@@ -192,7 +192,9 @@ public final class HostStatus {
     List<Problem> own = host.problems(store, now);
     // A host in danger may not have read the store, and other hosts may only seem unresponsive.
     boolean isInDanger = own.stream().anyMatch(it -> it.isDanger() && it.needsAttention());
-    return ProblemList.merge(own, isInDanger ? List.of() : problemsInStore());
+    List<Problem> found = new ArrayList<>(isInDanger ? List.of() : problemsInStore());
+    report().map(Report::problemsOfOthers).ifPresent(found::addAll);
+    return ProblemList.merge(own, found);
   }
 
   /** Returns the first line of {@code status} for the result of {@link #problems}. */
@@ -319,17 +321,10 @@ public final class HostStatus {
     Predicate<Report.Guest> isLeftOut =
         it -> isRunningHealthy(it) || (isUnread && it.state() == Report.Guest.State.UNKNOWN);
     String ownName = report.host().name();
-    return new Report(
-        report.host(),
-        report.hosts(),
-        report.offline(),
-        report.stores(),
-        report.outages(),
+    return report.withGuests(
         report.guests().stream()
             .filter(guest -> guest.host().equals(ownName) || !isLeftOut.test(guest))
-            .toList(),
-        report.deletedGuests(),
-        report.problems());
+            .toList());
   }
 
   private static boolean isRunningHealthy(Report.Guest guest) {

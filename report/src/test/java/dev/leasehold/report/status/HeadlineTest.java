@@ -7,6 +7,7 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.console.ClockTime;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.Report.Guest.Ha;
@@ -14,6 +15,7 @@ import dev.leasehold.report.Report.Guest.State;
 import dev.leasehold.report.status.Headline.Level;
 import dev.leasehold.report.verdict.LeaseUsage;
 import java.time.Instant;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -22,6 +24,8 @@ class HeadlineTest {
   private static final LeaseUsage USAGE = new LeaseUsage(true, "protected: guest db");
   private static final Problem DOWN =
       ProblemKind.GUEST_DOWN.problem().with(Field.GUEST, "web").with(Field.HOST, "kvm2");
+  private static final Problem OFFLINE =
+      ProblemKind.HOST_OFFLINE.problem().with(Field.HOST, "kvm2");
   private static final Problem SLOW = ProblemKind.STORAGE_SLOW.problem();
 
   private static Guest guest(String name, State state, String host, Ha ha) {
@@ -44,23 +48,25 @@ class HeadlineTest {
   }
 
   @Test
-  void aHealthyClusterCanLoseAnyHost() {
+  void onlyAClusterThatCanLoseAnyHostIsGreen() {
     assertThat(headline(State.RUNNING, Ha.ON))
-        .isEqualTo(
-            new Headline(
-                Level.OK,
-                "protected: all 2 guests run, and the cluster can lose any one host",
-                false,
-                true));
-    assertThat(headline(State.RUNNING, Ha.OFF).line()).endsWith("host, but 1 guest has no HA");
-    assertThat(headline(State.STOPPED, Ha.ON).line()).contains("the only started guest runs");
+        .isEqualTo(new Headline(Level.OK, "All 2 guests run, and any one host may fail", true));
+    assertThat(headline(State.RUNNING, Ha.OFF).line()).endsWith("may fail, but 1 guest has no HA");
+    assertThat(headline(State.STOPPED, Ha.ON).line()).startsWith("The only started guest runs");
+    for (State state :
+        EnumSet.complementOf(EnumSet.of(State.RUNNING, State.STOPPED, State.ACTIVE))) {
+      assertThat(headline(state, Ha.ON).level()).as("%s", state).isNotEqualTo(Level.OK);
+      assertThat(headline(state, Ha.OFF).level()).as("%s", state).isNotEqualTo(Level.OK);
+    }
   }
 
   @Test
   void coverIsNotClaimedBeforeTheFailoverCheckHasProvedIt() {
-    Report unchecked = cluster(State.RUNNING, Ha.ON).build();
-    assertThat(Headline.of(USAGE, List.of(), Optional.of(unchecked)).line())
-        .endsWith("the failover check has yet to show that the cluster can lose a host");
+    Report report = cluster(State.RUNNING, Ha.ON).build();
+    Headline unchecked = Headline.of(USAGE, List.of(), Optional.of(report));
+    assertThat(unchecked.line())
+        .endsWith("the failover check has yet to show that a host may fail");
+    assertThat(unchecked.level()).isNotEqualTo(Level.OK);
     assertThat(headline(State.UNKNOWN, Ha.ON).line()).contains("(1 unknown), and it is not known");
   }
 
@@ -72,27 +78,44 @@ class HeadlineTest {
             .with(Field.HOST, "kvm1")
             .withSeverity(Severity.NOTICE);
     Headline headline = headline(State.RUNNING, Ha.BLOCKED, notice);
-    assertThat(headline.line()).endsWith("the cluster cannot lose host kvm1 or kvm2");
-    assertThat(headline.level()).isEqualTo(Level.OK);
+    assertThat(headline.line()).endsWith("but kvm1 and kvm2 must not fail");
+    assertThat(headline.level()).isEqualTo(Level.NOTICE);
   }
 
   @Test
   void aHostWithoutHaMayHaveFurtherGuests() {
     Problem without = ProblemKind.HOST_WITHOUT_HA.problem().with(Field.HOST, "kvm3");
     assertThat(headline(State.RUNNING, Ha.ON, without).line())
-        .isEqualTo(
-            "protected, with 1 warning: all 2 known guests run, and the cluster cannot lose host"
-                + " kvm3");
+        .startsWith("All 2 known guests run, but host kvm3 has no HA");
   }
 
   @Test
   void aGuestThatIsDownIsCritical() {
-    Headline headline = headline(State.FAILED, Ha.ON, SLOW, DOWN);
-    assertThat(headline.line()).startsWith("GUESTS DOWN: 1 of 2 guests runs (1 failed)");
-    assertThat(headline.lineWithCause(List.of(SLOW, DOWN))).contains("; guest web, lost with");
+    Headline headline = headline(State.FAILED, Ha.ON, SLOW, DOWN, OFFLINE);
+    assertThat(headline.line())
+        .isEqualTo("kvm2 is down; guest web is not restarted (and 1 more problem)");
     assertThat(headline.level().number()).isEqualTo(2);
     assertThat(headline.isSuccess()).isFalse();
-    assertThat(headline(State.RUNNING, Ha.ON, DOWN).line()).startsWith("GUESTS DOWN: guest web");
+  }
+
+  @Test
+  void aFailoverIsToldWithItsTimeAndItsDestination() {
+    Instant at = Instant.EPOCH.plusSeconds(100);
+    Report.Builder report = new Report.Builder("kvm1");
+    report.addGuest(
+        new Guest(
+            "web", Optional.empty(), State.FAILING_OVER, "kvm2", true, Ha.ON, Optional.of(at), ""));
+    List<Problem> problems =
+        List.of(
+            ProblemKind.HOST_SILENT.problem().with(Field.HOST, "kvm2"),
+            ProblemKind.FAILOVER_COMING
+                .problem()
+                .with(Field.HOST, "kvm2")
+                .with(Field.DESTINATION, "kvm1"),
+            ProblemKind.HOST_LOSS_NOT_COVERED.problem().with(Field.HOST, "kvm1"));
+
+    assertThat(Headline.of(USAGE, problems, Optional.of(report.build())).line())
+        .isEqualTo("kvm2 is unresponsive; guest web restarts on kvm1 at " + ClockTime.of(at, at));
   }
 
   @Test
@@ -100,11 +123,11 @@ class HeadlineTest {
     Problem muted = DOWN.with(Field.MUTED, Instant.EPOCH);
     Headline headline = headline(State.FAILED, Ha.ON, muted);
     assertThat(headline.isSuccess()).isTrue();
+    assertThat(headline.level()).isEqualTo(Level.NOTICE);
     assertThat(headline.line()).contains("1 of 2 guests runs");
-    assertThat(headline.json(List.of(muted)).also().getFirst().words()).startsWith("muted: ");
 
     Problem removed = ProblemKind.IMAGE_REMOVED.problem().with(Field.MUTED, Instant.EPOCH);
-    assertThat(headline(State.RUNNING, Ha.ON, removed).line()).startsWith("an alarm is muted");
+    assertThat(headline(State.RUNNING, Ha.ON, removed).line()).startsWith("An alarm is muted");
   }
 
   @Test
@@ -117,15 +140,15 @@ class HeadlineTest {
   void aHostThatIsNotReadyFailsAlthoughThatIsOnlyANotice() {
     Problem joining = ProblemKind.NOT_READY.problem().because("it is joining");
     assertThat(headline(State.RUNNING, Ha.ON, SLOW, joining))
-        .isEqualTo(new Headline(Level.WARNING, "NOT READY: it is joining", true, false));
+        .isEqualTo(
+            new Headline(Level.WARNING, "NOT READY: it is joining (and 1 more problem)", false));
   }
 
   @Test
   void withoutRecordsTheLineIsAboutThisHost() {
     assertThat(Headline.of(USAGE, List.of(), Optional.empty()).line()).isEqualTo(USAGE.words());
-    Headline.AsJson slow = Headline.of(USAGE, List.of(SLOW), Optional.empty()).json(List.of(SLOW));
-    assertThat(slow.words()).startsWith("protected, but the storage is slow").endsWith("seconds");
-    assertThat(slow.remedy()).hasValue("check the storage");
-    assertThat(slow.also()).isEmpty();
+    assertThat(Headline.of(USAGE, List.of(SLOW), Optional.empty()).line())
+        .startsWith("protected, but the storage is slow")
+        .endsWith("seconds");
   }
 }

@@ -1,0 +1,288 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.report.status;
+
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.report.ProblemText;
+import dev.leasehold.report.Report;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Groups problems by their causes (docs/decisions/0125-one-incident-one-message.md). A problem
+ * counts as a consequence only if its kind can follow from the cause, and if it did not exist
+ * before the cause. Every other problem is an incident by itself. This class keeps no state, so all
+ * hosts come to the same incidents.
+ */
+public final class Incidents {
+  /** The id of the incident in which this host cannot use the storage of its lease store. */
+  public static final String STORAGE = "storage";
+
+  private static final String HOST = "host ";
+  private static final String DISKS = "disks on ";
+
+  /** A consequence can be found this much earlier than its cause. */
+  private static final Duration DETECTION = Duration.ofMinutes(1);
+
+  /** A host name that is shorter than this was not cut to fit into a delta lease. */
+  private static final int SHORTEST_CUT_NAME = 24;
+
+  /** The problems of this host's delta lease. An earlier kind explains the later ones. */
+  private static final List<ProblemKind> OF_STORAGE =
+      List.of(
+          ProblemKind.HOST_ID_CONFLICT,
+          ProblemKind.STORAGE_FULL,
+          ProblemKind.LEASE_LOST,
+          ProblemKind.STORAGE_OUTAGE,
+          ProblemKind.LEASE_AT_RISK,
+          ProblemKind.STORE_MISSING,
+          ProblemKind.JOIN_FAILED,
+          ProblemKind.RENEWAL_FAILED,
+          ProblemKind.STORAGE_SLOW);
+
+  /** The problems that tell of an absent host. An earlier kind explains the later ones. */
+  private static final List<ProblemKind> OF_ABSENT_HOST =
+      List.of(
+          ProblemKind.HOST_SILENT,
+          ProblemKind.HOST_OFFLINE,
+          ProblemKind.FAILOVER_COMING,
+          ProblemKind.FENCING_NEEDED,
+          ProblemKind.NO_FAILOVER,
+          ProblemKind.GUESTS_DOWN,
+          ProblemKind.FENCE_FAILED);
+
+  private final Optional<Report> report;
+
+  /** The problems that other problems can follow from, the most fundamental first. */
+  private final List<Problem> causes;
+
+  private Incidents(List<Problem> problems, Optional<Report> report) {
+    this.report = report;
+    this.causes =
+        problems.stream()
+            .filter(it -> it.get(Field.LOCKSPACE).isEmpty() && depth(it) < Integer.MAX_VALUE)
+            .sorted(Comparator.comparingInt(Incidents::depth))
+            .toList();
+  }
+
+  /**
+   * Returns the incidents that last, the most urgent first, and then those that have ended in the
+   * last day, the latest first.
+   *
+   * @param report the daemon's report, which tells what happens to the guests
+   */
+  public static List<Incident> of(List<Problem> problems, Optional<Report> report) {
+    List<Incident> all = new ArrayList<>(open(problems, report));
+    for (Report.EndedIncident past : report.map(Report::endedIncidents).orElse(List.of())) {
+      all.add(
+          new Incident(
+              past.id(),
+              Headline.Level.OK,
+              ProblemText.oneLine(past.summary()),
+              Optional.empty(),
+              Optional.of(past.since()),
+              Optional.of(past.ended()),
+              List.of()));
+    }
+    return all;
+  }
+
+  /** Returns the incidents that last, the most urgent first. */
+  public static List<Incident> open(List<Problem> problems, Optional<Report> report) {
+    Incidents incidents = new Incidents(problems, report);
+    Map<String, List<Problem>> groups = new LinkedHashMap<>();
+    for (Problem problem : Headline.byUrgency(problems)) {
+      groups.computeIfAbsent(incidents.idOf(problem), _ -> new ArrayList<>()).add(problem);
+    }
+    return groups.entrySet().stream()
+        .map(group -> incidents.describe(group.getKey(), group.getValue()))
+        .toList();
+  }
+
+  /** Returns the id of the incident in which a host is unresponsive or down. */
+  public static String ofHost(String host) {
+    return HOST + host;
+  }
+
+  /** Returns the host whose absence an incident is about; empty for any other incident. */
+  public static Optional<String> hostOf(String id) {
+    return id.startsWith(HOST) ? Optional.of(id.substring(HOST.length())) : Optional.empty();
+  }
+
+  /** Whether an incident is about storage that guests cannot use, while the lease store works. */
+  public static boolean isOfDisks(String id) {
+    return id.startsWith(DISKS);
+  }
+
+  /** Orders the kinds of causes, and gives the greatest number to a problem that is no cause. */
+  private static int depth(Problem problem) {
+    ProblemKind kind = problem.kind();
+    if (OF_STORAGE.contains(kind)) {
+      return OF_STORAGE.indexOf(kind);
+    }
+    if (OF_ABSENT_HOST.contains(kind)) {
+      return OF_STORAGE.size() + OF_ABSENT_HOST.indexOf(kind);
+    }
+    return switch (kind) {
+      case DISK_UNAVAILABLE, LIBVIRT_UNPROTECTED -> 100;
+      case HOST_UNPROTECTED, GUEST_HALTED -> 101;
+      case HOST_UNFIT, HOST_DRAINED -> 102;
+      default -> Integer.MAX_VALUE;
+    };
+  }
+
+  private String idOf(Problem problem) {
+    if (!problem.get(Field.LOCKSPACE).isEmpty()) {
+      boolean isOfLease = OF_STORAGE.contains(problem.kind()) || followsLoss(problem.kind());
+      return (isOfLease ? STORAGE : ownId(problem)) + " in " + problem.get(Field.LOCKSPACE);
+    }
+    return causes.stream()
+        .filter(cause -> depth(cause) < depth(problem) && follows(problem, cause))
+        // A muted cause or a notice must not hide an alarm.
+        .filter(cause -> cause.needsAttention() || !problem.needsAttention())
+        .filter(cause -> !isOlder(problem, cause))
+        .findFirst()
+        .map(this::idOf)
+        .orElseGet(() -> ownId(problem));
+  }
+
+  /** Returns the id of a problem's incident if no other problem has caused it. */
+  private String ownId(Problem problem) {
+    ProblemKind kind = problem.kind();
+    if (OF_STORAGE.contains(kind) || followsLoss(kind)) {
+      return STORAGE;
+    }
+    if (OF_ABSENT_HOST.contains(kind) || isLostWithHost(problem)) {
+      return ofHost(hostOf(problem));
+    }
+    String id = (kind.text() + " " + problem.subject()).strip();
+    return switch (kind) {
+      case DISK_UNAVAILABLE -> DISKS + problem.get(Field.STORAGE);
+      case GUEST_DOWN, GUEST_HALTED -> "guest " + problem.subject();
+      case LIBVIRT_UNPROTECTED, HOST_UNPROTECTED -> "libvirt on " + hostOf(problem);
+      case GUEST_WITHOUT_LEASES -> kind.text() + " on " + hostOf(problem);
+      case SETTINGS_PENDING, STORAGE_NEARLY_FULL, STORAGE_SPLIT, NO_ROOM_FOR_LEASES -> kind.text();
+      case OUTAGE_NOT_SURVIVED, STORAGE_UNSUITABLE -> id;
+      default ->
+          kind.isOfCluster() || !problem.get(Field.GUEST).isEmpty()
+              ? id
+              : (id + " on " + finder(problem)).strip();
+    };
+  }
+
+  /** Whether a problem of this kind exists only after this host has lost its leases. */
+  private static boolean followsLoss(ProblemKind kind) {
+    return kind == ProblemKind.LATE_WRITES || kind == ProblemKind.HOLDER_STUCK;
+  }
+
+  private static boolean isLostWithHost(Problem problem) {
+    return problem.kind() == ProblemKind.GUEST_DOWN
+        && !List.of("crashed", "exited", "halted").contains(problem.get(Field.END));
+  }
+
+  /** Whether the first problem can be a consequence of the second. */
+  private boolean follows(Problem problem, Problem cause) {
+    ProblemKind kind = problem.kind();
+    boolean isOfSameHost = hostOf(problem).equals(hostOf(cause));
+    if (OF_STORAGE.contains(cause.kind())) {
+      return switch (kind) {
+        case STORE_UNREADABLE, RECORD_FAILS, FAILOVER_FAILS, DEFINITION_NOT_KEPT -> true;
+        case OUTAGE_NOT_SURVIVED -> true;
+        case RESET_COMING, GUESTS_STOPPED, GUEST_DOWN, GUEST_HALTED, DISK_UNAVAILABLE ->
+            cause.isAlarming() && isOfSameHost;
+        case NOT_READY, HOST_LOSS_NOT_COVERED, HOST_UNFIT -> cause.isAlarming();
+        default -> false;
+      };
+    }
+    if (OF_ABSENT_HOST.contains(cause.kind())) {
+      return switch (kind) {
+        case HOST_LOSS_NOT_COVERED, OUTAGE_NOT_SURVIVED -> true;
+        case HOST_UNFIT, HOST_WITHOUT_HA, NO_CARRIER, DISK_UNAVAILABLE -> isOfSameHost;
+        default -> false;
+      };
+    }
+    return switch (cause.kind()) {
+      case DISK_UNAVAILABLE, GUEST_HALTED ->
+          kind.isDowntime() && problem.subject().equals(cause.subject());
+      case LIBVIRT_UNPROTECTED, HOST_UNPROTECTED ->
+          isOfSameHost
+              && (kind == ProblemKind.HOST_UNFIT || kind == ProblemKind.GUEST_WITHOUT_LEASES);
+      default -> !isOfSameHost && kind == ProblemKind.HOST_LOSS_NOT_COVERED;
+    };
+  }
+
+  private static boolean isOlder(Problem problem, Problem cause) {
+    Optional<Instant> earliest = cause.time(Field.SINCE).map(it -> it.minus(DETECTION));
+    return earliest.isPresent()
+        && problem.time(Field.SINCE).filter(earliest.get()::isAfter).isPresent();
+  }
+
+  /** Returns the host whose daemon has found a problem. */
+  private String finder(Problem problem) {
+    return problem.reporter().or(() -> report.map(it -> it.host().name())).orElse("this host");
+  }
+
+  /** Returns the full name of the host that a problem is about. */
+  private String hostOf(Problem problem) {
+    String name = problem.get(Field.HOST);
+    if (name.length() < SHORTEST_CUT_NAME) {
+      return name.isEmpty() ? finder(problem) : name;
+    }
+    return report.stream()
+        .flatMap(
+            it ->
+                Stream.concat(
+                    it.guests().stream().map(Report.Guest::host),
+                    it.offline().stream().map(Report.OfflineHost::name)))
+        .filter(full -> full.startsWith(name))
+        .min(Comparator.comparingInt(String::length))
+        .orElse(name);
+  }
+
+  /**
+   * @param urgentFirst the problems of one incident, the most urgent first
+   */
+  private Incident describe(String id, List<Problem> urgentFirst) {
+    List<Problem> problems =
+        urgentFirst.stream().sorted(Comparator.comparingInt(Incidents::depth)).toList();
+    Optional<HostAbsence> absence =
+        hostOf(id)
+            .flatMap(
+                host ->
+                    report
+                        .filter(Report::hasGuestRecords)
+                        .map(it -> new HostAbsence(host, problems, it.guests())))
+            .filter(HostAbsence::tellsAll);
+    // Writes that nothing stops are worse than the outage that has caused them.
+    Problem chief =
+        problems.stream()
+            .filter(it -> Headline.levelOf(it) == Headline.levelOf(urgentFirst.getFirst()))
+            .min(Comparator.comparing(it -> !isUnstoppedWrite(it)))
+            .orElseThrow();
+    List<Problem> alike =
+        Stream.concat(Stream.of(chief), problems.stream().filter(it -> it.kind() == chief.kind()))
+            .distinct()
+            .toList();
+    return new Incident(
+        id,
+        Headline.levelOf(urgentFirst.getFirst()),
+        absence.map(HostAbsence::summary).orElseGet(() -> ProblemText.summary(alike)),
+        absence.isPresent() ? absence.get().action() : ProblemText.action(chief),
+        problems.stream().flatMap(it -> it.time(Field.SINCE).stream()).min(Instant::compareTo),
+        Optional.empty(),
+        problems);
+  }
+
+  /** Whether a stopped guest may still write, and no watchdog ends that. */
+  public static boolean isUnstoppedWrite(Problem problem) {
+    return problem.kind() == ProblemKind.LATE_WRITES && problem.get(Field.UNTIL).isEmpty();
+  }
+}
