@@ -25,7 +25,7 @@ import dev.leasehold.report.Report;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.json.ReportJson;
 import dev.leasehold.report.status.Detail;
-import dev.leasehold.report.status.FullReport;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunEntry;
 import dev.leasehold.run.local.RunRecord;
@@ -110,11 +110,11 @@ final class WarmUpCommand extends Subcommand {
    * guests to report.
    */
   private static void passReport(Terminal quiet) throws Failure {
-    FullReport status = View.of(LeaseDirectories.none(), Detail.STATUS, quiet).report();
+    StatusDocument status = View.of(LeaseDirectories.none(), Detail.STATUS, quiet).report();
     Report.Builder sample = new Report.Builder("kvm1");
     sample.addActiveGuest("web1");
     try {
-      var _ = Json.parse(Json.line(status), FullReport.class);
+      var _ = Json.parse(Json.line(status), StatusDocument.class);
       var _ = GuestTable.of(ReportJson.parse(Json.line(sample.build())).guests(), Instant.EPOCH);
     } catch (IOException e) {
       throw new Failure(ExitCode.INTERNAL, "warm-up: " + Reason.of(e), e);

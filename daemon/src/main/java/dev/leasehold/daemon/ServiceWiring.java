@@ -21,7 +21,6 @@ import dev.leasehold.daemon.status.StatusProvider;
 import dev.leasehold.ha.host.ThisMachine;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Optional;
 
 /** Creates the services that a daemon's settings ask for, and starts them in order. */
@@ -42,9 +41,7 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
     ClusterService cluster = new ClusterService(context, config, settings.version());
     context.problems().mutes().follow(cluster.cluster()::mutes);
     FailoverService failover = new FailoverService(context, config, cluster);
-    StatusProvider status =
-        new StatusProvider(
-            view(context, settings), Optional.of(failover), cluster.cluster()::hosts);
+    StatusProvider status = new StatusProvider(view(context, settings), Optional.of(failover));
 
     startSanlock(config, status);
     starter.start(() -> cluster);
@@ -74,7 +71,7 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
 
   private void startWithoutLibvirt(Settings.Leases settings) throws IOException {
     LeaseholdConfig config = settings.config();
-    StatusProvider status = new StatusProvider(view(context, settings), Optional.empty(), List::of);
+    StatusProvider status = new StatusProvider(view(context, settings), Optional.empty());
 
     startSanlock(config, status);
     starter.start(() -> new UnprotectedLibvirt(context, config));

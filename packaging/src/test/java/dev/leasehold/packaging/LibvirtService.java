@@ -26,7 +26,7 @@ final class LibvirtService {
     awaitEvent(kvm1, "guest_crashed", guest);
     // Each wait also ends if libvirt's daemon runs, so that the test fails at once.
     String unfit =
-        "systemctl is-active %s || leasehold status --no-wait --json | grep '\"host_unfit\"'"
+        "systemctl is-active %s || leasehold status --no-wait --json | grep '\"kind\": \"host_unfit\"'"
             .formatted(unit);
     kvm1.until(unfit);
     assertThat(kvm1.ok(lastStart)).as("after the crash").isEqualTo(startBeforeTheStop);
@@ -37,7 +37,8 @@ final class LibvirtService {
 
     kvm1.ok("systemctl start " + unit);
     awaitState(hosts.kvm2(), guest, "running");
-    kvm1.until("leasehold status --no-wait --json | grep -z '\"guests\"' | grep -zv host_unfit");
+    kvm1.until(
+        "leasehold status --no-wait --json | grep -z '\"guests\"' | grep -zv '\"kind\": \"host_unfit\"'");
     assertThat(processes(hosts, guest)).isEqualTo(1);
   }
 

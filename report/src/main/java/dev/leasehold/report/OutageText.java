@@ -37,6 +37,14 @@ public final class OutageText {
             outage.witnesses().isEmpty() ? "" : unpromised);
   }
 
+  /** Like {@link #outlook}, but does not say how an outage is survived. */
+  public static String briefOutlook(Report.Outage outage) {
+    return outage.obstacle().isPresent()
+        ? outlook(outage)
+        : "is survived for %s: until then the guests wait for the storage, and are not stopped"
+            .formatted(length(outage.tolerance()));
+  }
+
   /** Why the guests survive an outage, as a clause. */
   public static String reason(Report.Outage outage) {
     List<String> hosts =

@@ -23,7 +23,7 @@ import picocli.CommandLine.Parameters;
     description =
         """
         Starts a guest that provably runs nowhere, with the checks of a failover, even
-        if it has no HA or its host is dead. Without HOST, it starts on its last host,
+        if it has no HA or its host is down. Without HOST, it starts on its last host,
         or else where a failover would put it. Needs root and a cluster with HA.
         """,
     footer =

@@ -11,11 +11,11 @@ import dev.leasehold.report.hostdaemon.DaemonReader;
 import dev.leasehold.report.hostdaemon.DaemonSocket;
 import dev.leasehold.report.hostdaemon.ReportSocket;
 import dev.leasehold.report.status.Detail;
-import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.HostKnowledge;
 import dev.leasehold.report.status.LeaseQuery;
 import dev.leasehold.report.status.ReportMaker;
 import dev.leasehold.report.status.ScanMode;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.status.StatusSocket;
 import dev.leasehold.report.status.StatusSocket.Question;
 import dev.leasehold.report.status.StoreReport;
@@ -53,7 +53,7 @@ public final class Reports {
    * @param directory has the daemon's path of that store, if the command line names it through
    *     links
    */
-  public record Reported(LeaseDirectory directory, FullReport report) {
+  public record Reported(LeaseDirectory directory, StatusDocument report) {
     /** Returns the store that was asked about. */
     public StoreReport store() {
       return report.store();
@@ -139,11 +139,11 @@ public final class Reports {
   /** Asks only the daemon; empty if that gives no report on the directory. */
   static Optional<Reported> fromDaemon(LeaseDirectory directory, Detail detail, LeaseQuery query) {
     Path socket = DaemonSocket.of(System.getenv());
-    Function<String, Optional<FullReport>> ask =
+    Function<String, Optional<StatusDocument>> ask =
         store -> StatusSocket.ask(socket, new Question(store, detail, query), DaemonReader.LIMIT);
     long began = System.nanoTime();
     String path = directory.path();
-    Optional<FullReport> report = ask.apply(path);
+    Optional<StatusDocument> report = ask.apply(path);
     boolean hasDeclined =
         report.isEmpty()
             && System.nanoTime() - began < DaemonReader.LIMIT.toNanos()
@@ -163,7 +163,6 @@ public final class Reports {
               .filter(it -> other.isPresent() || it.store().hangs());
     }
     return report.map(
-        it ->
-            new Reported(new LeaseDirectory(it.store().address().path(), directory.origin()), it));
+        it -> new Reported(new LeaseDirectory(it.leaseDir(), directory.origin()), it));
   }
 }

@@ -6,8 +6,8 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonSocket;
 import dev.leasehold.report.status.Detail;
-import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.LeaseQuery;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.status.StatusSocket;
 import java.time.Duration;
 import java.util.Optional;
@@ -81,7 +81,7 @@ public final class VisibleEffect {
     StatusSocket.Question question =
         new StatusSocket.Question(store, Detail.GUESTS, LeaseQuery.NOTHING);
     return StatusSocket.ask(DaemonSocket.of(System.getenv()), question, ANSWER)
-        .filter(full -> full.store().fault().isEmpty())
-        .flatMap(FullReport::report);
+        .filter(full -> full.fault().isEmpty())
+        .flatMap(StatusDocument::report);
   }
 }

@@ -17,14 +17,14 @@ import java.util.Optional;
  * @param doubt why the subject must not be called free even if it has no holder
  */
 record Explanation(
-    WhyAnswer verdict, List<ViewJson.Lease> leases, boolean isInUse, Optional<Failure> doubt) {
+    WhyAnswer verdict, List<WhyJson.Lease> leases, boolean isInUse, Optional<Failure> doubt) {
 
   /** Adds to a verdict what the subject's leases say of its use. */
   static Explanation of(WhyAnswer verdict, Subject subject, View view) {
     List<LeaseLine> leases = subject.leases(view);
     return new Explanation(
         verdict,
-        leases.stream().map(lease -> ViewJson.lease(lease, view)).toList(),
+        leases.stream().map(lease -> WhyJson.lease(lease, view)).toList(),
         leases.stream().anyMatch(lease -> !subject.users(lease, view).isEmpty()),
         view.fault()
             .or(() -> doubtOfLeases(subject, leases, view))

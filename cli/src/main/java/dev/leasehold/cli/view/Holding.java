@@ -10,6 +10,7 @@ import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.report.status.LeaseRow;
 import dev.leasehold.report.verdict.HostAge.Known;
 import dev.leasehold.report.verdict.SeenHost;
 import java.time.Instant;
@@ -40,9 +41,8 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
     return host.filter(SeenHost::isUnresponsive).isPresent();
   }
 
-  /** Whether the holder's host has left or rejoined since, which frees the lease for everybody. */
   private boolean isGone() {
-    return !holder.isLocal() && host.map(seen -> seen.hasEnded(holder.generation())).orElse(true);
+    return LeaseRow.isGone(holder, host);
   }
 
   /** When the lease was acquired, according to the holder note. */

@@ -3,16 +3,14 @@ package dev.leasehold.cli.view;
 
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.ClockTime;
-import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.report.Report;
+import dev.leasehold.report.status.HostRow;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.run.local.RunRecord;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.SequencedMap;
 
 /** The tables of hosts that {@code status} prints. */
 final class HostTable {
@@ -23,19 +21,21 @@ final class HostTable {
   /** A table with a row for each host, in which this machine is marked; empty without hosts. */
   static Optional<String> of(View view, Instant now) {
     Table table = new Table("HOST", "STATE", "SPARE MEMORY", "NOTE");
-    SequencedMap<SeenHost, List<SeenHost>> rows = view.rows();
-    rows.forEach(
-        (host, former) ->
-            table.row(
-                host.name()
-                    + (view.belongsToDaemon(host) || view.run(host).isPresent() ? " (here)" : ""),
-                host.stateLabel(),
-                spareMemory(view, host),
-                note(host, former.stream().filter(it -> !rows.containsKey(it)).toList(), now)));
-    List<String> listed = rows.keySet().stream().map(SeenHost::name).toList();
+    List<HostRow> rows = view.report().hosts().stream().filter(HostRow::listed).toList();
+    for (HostRow row : rows) {
+      SeenHost host = row.seen();
+      boolean isHere = view.belongsToDaemon(host) || view.run(host).isPresent();
+      table.row(
+          row.name() + (isHere ? " (here)" : ""),
+          host.stateText(),
+          spareMemory(view, host),
+          row.note());
+    }
+
+    List<String> listed = rows.stream().map(HostRow::name).toList();
     for (Report.OfflineHost host : view.clusterReport().map(Report::offline).orElse(List.of())) {
       if (!listed.contains(host.name())) {
-        table.row(host.name(), "offline", "-", "since " + ClockTime.of(host.since(), now));
+        table.row(host.name(), "down", "-", "since " + ClockTime.of(host.since(), now));
       }
     }
     return table.text();
@@ -51,26 +51,13 @@ final class HostTable {
         .orElse("-");
   }
 
-  private static String note(SeenHost host, List<SeenHost> former, Instant now) {
-    List<String> notes = new ArrayList<>();
-    host.fault().ifPresent(notes::add);
-    if (HostNames.isRun(host.signed())) {
-      notes.add("a \"leasehold run\"");
-    }
-    if (host.isUnresponsive()) {
-      notes.add("last heartbeat " + host.renewed("more than ") + host.free(now));
-    }
-    former.forEach(record -> notes.add(record.asFormer(now)));
-    return String.join("; ", notes);
-  }
-
   /** A table with a row for each host id that is not retired; empty if there is none. */
   static Optional<String> ofIds(View view, Instant now) {
     Table table = new Table("ID", "STATE", "RENEWED", "IO", "NAME");
     for (SeenHost host : view.hosts(true)) {
       table.row(
           Long.toString(host.hostId()),
-          host.stateLabel(),
+          host.stateText(),
           host.renewed("> "),
           host.ioTimeout() + " s",
           host.name()

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.leasehold.cli.local.Reports;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.fault.Problem;
@@ -20,10 +21,10 @@ import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.Detail;
-import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.Headline;
-import dev.leasehold.report.status.Incidents;
 import dev.leasehold.report.status.LeaseQuery;
+import dev.leasehold.report.status.LeaseRow;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.storage.Reason;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,7 +44,7 @@ import picocli.CommandLine.Option;
         any one host. Without HA, it says whether this host's guests are protected.
         Below it are the problems with their remedies, the hosts and the guests. A host
         is alive while it writes heartbeats, unresponsive when they are overdue, and
-        dead when its leases have expired. The command changes nothing.
+        down when its leases have expired. The command changes nothing.
 
         The exit code is 1 if guests are down or not protected, or if this host is not
         ready, and else 0. With --monitor there is one line, and the codes are those of
@@ -95,10 +96,11 @@ public final class StatusCommand extends Subcommand {
     if (monitor) {
       // A View scans the records of runs. Any user can make that scan fail, and so hide an alarm.
       Reports reports = Reports.of(directory, terminal);
-      FullReport report = reports.ask(Detail.VERDICT, LeaseQuery.NOTHING).report();
-      Headline headline = report.headline();
+      StatusDocument report = reports.ask(Detail.VERDICT, LeaseQuery.NOTHING).report();
+      Headline headline = report.verdict();
       String action =
-          Incidents.open(report.problems(), report.report()).stream()
+          report.incidents().stream()
+              .filter(it -> it.ended().isEmpty())
               .limit(1)
               .flatMap(it -> it.action().stream())
               .map("; "::concat)
@@ -108,7 +110,7 @@ public final class StatusCommand extends Subcommand {
     }
     Detail detail = all || json ? Detail.ALL_LEASES : Detail.STATUS;
     View view = View.of(directory, detail, terminal);
-    boolean isUrgent = !waitInAlarm && view.report().headline().level().isAlarming();
+    boolean isUrgent = !waitInAlarm && view.report().verdict().level().isAlarming();
     if (!noWait && !isUrgent && watchHosts(view)) {
       view = view.again(detail, LeaseQuery.NOTHING);
     }
@@ -119,7 +121,10 @@ public final class StatusCommand extends Subcommand {
       view.requireNoError();
     }
     if (json) {
-      terminal.print(Json.indented(ViewJson.status(view, all)));
+      // The view adds the disks of this machine's runs, which no daemon knows.
+      ObjectNode document = (ObjectNode) Json.tree(view.report());
+      document.set("leases", Json.tree(LeaseRow.of(view.leases(all), view.hosts())));
+      terminal.print(Json.indented(document));
     } else {
       terminal.printWrapped(StatusText.of(view, all));
       if (isUrgent && view.fault().isEmpty() && view.hosts().stream().anyMatch(View::needsWatch)) {
@@ -131,7 +136,7 @@ public final class StatusCommand extends Subcommand {
       }
     }
     view.requireNoError();
-    return (view.report().headline().isSuccess() ? ExitCode.OK : ExitCode.NO).number();
+    return (view.report().verdict().isSuccess() ? ExitCode.OK : ExitCode.NO).number();
   }
 
   /**

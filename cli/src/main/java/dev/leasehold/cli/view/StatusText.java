@@ -16,8 +16,7 @@ import dev.leasehold.report.hostdaemon.DaemonSocket;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
-import dev.leasehold.report.status.FullReport;
-import dev.leasehold.report.status.Incidents;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.verdict.SeenHost;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -43,14 +42,13 @@ public final class StatusText {
    * @param all whether the lockspace, the host ids and the leases follow
    */
   static String of(View view, boolean all) {
-    FullReport report = view.report();
+    StatusDocument report = view.report();
     Instant now = HostPorts.clock().wallTime();
     boolean isCurrent = view.fault().isEmpty();
     String noHosts = isCurrent && !view.directory().isDefault() ? "no hosts\n" : "";
     return Stream.of(
-            report.headline().line() + "\n",
-            ProblemLines.of(
-                Incidents.of(report.problems(), report.report()), report.headline(), all, now),
+            report.verdict().line() + "\n",
+            ProblemLines.of(report.incidents(), report.verdict(), all, now),
             notCurrent(view.staleness()),
             HostTable.of(view, now).orElse(noHosts),
             view.clusterReport()
@@ -118,7 +116,8 @@ public final class StatusText {
     text.append(runs(view, true, "own watchdog", "wdmd, "));
     for (Report.Outage outage : view.report().report().map(Report::outages).orElse(List.of())) {
       if (outage.store().equals(directory.path())) {
-        text.append(line("storage outage", OutageText.outlook(outage)));
+        String outlook = all ? OutageText.outlook(outage) : OutageText.briefOutlook(outage);
+        text.append(line("storage outage", outlook));
         outage.note().ifPresent(note -> text.append(line("note", Printable.line(note))));
       }
     }
@@ -148,9 +147,9 @@ public final class StatusText {
   }
 
   /** Appends what became of each holder of a lost lockspace. */
-  private static void stopped(StringBuilder text, FullReport.Loss loss) {
+  private static void stopped(StringBuilder text, StatusDocument.Loss loss) {
     Instant now = HostPorts.clock().wallTime();
-    for (FullReport.StoppedHolder holder : loss.holders()) {
+    for (StatusDocument.StoppedHolder holder : loss.holders()) {
       String name = holder.label().describe();
       String end =
           holder
@@ -163,8 +162,8 @@ public final class StatusText {
   }
 
   /** The daemon's state in the directory, or why it could not be queried. */
-  static String daemon(View view) {
-    FullReport.DaemonState daemon = view.report().daemon();
+  private static String daemon(View view) {
+    StatusDocument.DaemonState daemon = view.report().daemon();
     if (!daemon.answers()) {
       String socket = Printable.line(DaemonSocket.of(System.getenv()).toString());
       return daemon.whyMute().orElse("none answers") + " at " + socket;
@@ -175,7 +174,7 @@ public final class StatusText {
         .orElseGet(() -> joining(daemon, view.directory()));
   }
 
-  private static String joining(FullReport.DaemonState daemon, LeaseDirectory directory) {
+  private static String joining(StatusDocument.DaemonState daemon, LeaseDirectory directory) {
     return daemon.lockspaces().stream()
         .filter(space -> isIn(space, directory))
         .findFirst()
@@ -207,27 +206,20 @@ public final class StatusText {
   /**
    * What resets this host for the leases of a directory: safety rule 3 of docs/internals/design.md.
    */
-  static String watchdog(View view) {
-    FullReport.DaemonState daemon = view.report().daemon();
+  private static String watchdog(View view) {
+    StatusDocument.DaemonState daemon = view.report().daemon();
     if (daemon.watchdog().isPresent()) {
       return view.store().here().isPresent()
           ? daemon.watchdog().get().description()
           : "not armed, since the daemon has not joined this directory";
     }
-    if (!isWatchdogKnown(view)) {
+    // A daemon that does not answer may have joined any lease directory.
+    if (daemon.whyMute().isPresent()) {
       return "not known, since the daemon did not answer";
     }
     return view.directory().origin() == LeaseDirectory.Origin.DAEMON
         ? "none armed, since no daemon runs: nothing resets this host"
         : NOBODY;
-  }
-
-  /**
-   * Whether the watchdog's state is known. A daemon that does not answer may have joined any lease
-   * directory.
-   */
-  static boolean isWatchdogKnown(View view) {
-    return view.report().daemon().whyMute().isEmpty() || view.directory().isDefault();
   }
 
   /**
@@ -390,6 +382,6 @@ public final class StatusText {
         case JOINING, WELL, MISSING, FAILING, OUTAGE, LEAVING -> " here";
       };
     }
-    return host.isUnresponsive() ? " " + host.stateLabel() : "";
+    return host.isUnresponsive() ? " " + host.stateText() : "";
   }
 }

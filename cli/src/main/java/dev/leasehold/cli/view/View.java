@@ -18,8 +18,8 @@ import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.status.Detail;
-import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.LeaseQuery;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.status.StoreReport;
 import dev.leasehold.report.verdict.RecordedGuests;
 import dev.leasehold.report.verdict.SeenHost;
@@ -33,14 +33,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.SequencedMap;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** A {@link FullReport}, together with the {@code leasehold run} processes of this machine. */
+/** A {@link StatusDocument}, together with the {@code leasehold run} processes of this machine. */
 public final class View {
   private static final long POLL_MILLIS = 500;
 
@@ -53,7 +51,7 @@ public final class View {
   private final Reports reports;
   private final Terminal terminal;
   private final LeaseDirectory directory;
-  private final FullReport report;
+  private final StatusDocument report;
   private final StoreReport store;
   private final OwnRuns runs;
   private final List<LeaseLine> leases = new ArrayList<>();
@@ -70,8 +68,8 @@ public final class View {
     this.directory = reported.directory();
     this.report = reported.report();
     // The lease of a "leasehold run" names no disk at first, so the run's record supplies it.
-    this.store =
-        reported.store().with(reported.store().leases().stream().map(runs::withDisk).toList());
+    StoreReport read = reported.store();
+    this.store = read.with(read.leases().stream().map(runs::withDisk).toList());
     this.observed = store;
     this.runs = runs;
     store.hosts().forEach(host -> hostsById.put(host.hostId(), host));
@@ -103,7 +101,7 @@ public final class View {
     return directory;
   }
 
-  public FullReport report() {
+  public StatusDocument report() {
     return report;
   }
 
@@ -128,7 +126,7 @@ public final class View {
    * The last loss that is not over: this host has not rejoined since, and either the lockspace is
    * that of this store, or one of its former holders still runs.
    */
-  Optional<FullReport.Loss> openLoss() {
+  Optional<StatusDocument.Loss> openLoss() {
     String path = store.here().map(DaemonSpace::path).orElse(directory.lockspacePath());
     return report.losses().stream()
         .filter(loss -> !loss.isOver())
@@ -200,28 +198,12 @@ public final class View {
 
   /** Whether this host's daemon renews this record now. */
   public boolean belongsToDaemon(SeenHost seen) {
-    return store.here().filter(here -> here.member().equals(seen.member())).isPresent();
+    return store.isHere(seen);
   }
 
   /** Whether this record is, or was in this boot, that of this host's daemon. */
   boolean wasDaemons(SeenHost seen) {
     return observed.own().contains(seen.hostId()) && run(seen).isEmpty();
-  }
-
-  /**
-   * One record for each host that has not left, with the former records of that host that may still
-   * have leases ({@link SeenHost#byHost}).
-   */
-  SequencedMap<SeenHost, List<SeenHost>> rows() {
-    SequencedMap<SeenHost, List<SeenHost>> rows =
-        new TreeMap<>(Comparator.comparingLong(SeenHost::hostId));
-    Map<SeenHost, List<SeenHost>> byHost = SeenHost.byHost(hosts(true));
-    for (SeenHost seen : hosts(false)) {
-      if (byHost.containsKey(seen) || belongsToDaemon(seen)) {
-        rows.put(seen, byHost.getOrDefault(seen, List.of()));
-      }
-    }
-    return rows;
   }
 
   /** Whether the state of a host is unknown, and watching its heartbeat would reveal it. */

@@ -23,7 +23,7 @@ import dev.leasehold.linux.ImageProbe;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.json.Json;
-import dev.leasehold.report.status.FullReport;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.verdict.HostStanding;
 import dev.leasehold.report.verdict.StopOutcome;
 import java.time.Instant;
@@ -86,7 +86,7 @@ public final class WhyCommand extends Subcommand {
   public int run(Terminal terminal) throws Failure {
     Explanation answer = explainOperand(terminal);
     if (json) {
-      terminal.print(Json.indented(ViewJson.why(answer, history())));
+      terminal.print(Json.indented(WhyJson.why(answer, history())));
     } else {
       terminal.printWrapped(answer.verdict().lines());
       terminal.printWrapped(history().paragraph());
@@ -462,8 +462,8 @@ public final class WhyCommand extends Subcommand {
     if (view.report().guestsHere().contains(subject.operand())) {
       return Optional.empty();
     }
-    for (FullReport.Loss loss : view.report().losses().reversed()) {
-      for (FullReport.StoppedHolder holder : loss.holders()) {
+    for (StatusDocument.Loss loss : view.report().losses().reversed()) {
+      for (StatusDocument.StoppedHolder holder : loss.holders()) {
         if (holder.label().guest() && holder.label().name().equals(subject.operand())) {
           StopOutcome fate = holder.outcome();
           // A guest that has not ended may still write here, wherever else it runs.

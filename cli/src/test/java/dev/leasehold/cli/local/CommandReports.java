@@ -3,11 +3,11 @@ package dev.leasehold.cli.local;
 
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.report.status.Detail;
-import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.HostKnowledge;
 import dev.leasehold.report.status.LeaseQuery;
 import dev.leasehold.report.status.ReportMaker;
 import dev.leasehold.report.status.ScanMode;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.status.StatusSocket;
 import java.util.Optional;
 
@@ -15,7 +15,7 @@ import java.util.Optional;
 public final class CommandReports {
   private CommandReports() {}
 
-  public static FullReport of(LocalHost host, Detail detail) throws Exception {
+  public static StatusDocument of(LocalHost host, Detail detail) throws Exception {
     HostKnowledge known = new CommandKnowledge(host, HostVerdict.of(host), false);
     StatusSocket.Question question =
         new StatusSocket.Question(host.directory().path(), detail, LeaseQuery.NOTHING);

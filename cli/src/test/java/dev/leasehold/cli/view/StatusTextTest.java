@@ -25,10 +25,10 @@ import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.status.Detail;
-import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.Headline;
 import dev.leasehold.report.status.Incident;
 import dev.leasehold.report.status.Incidents;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.verdict.LeaseUsage;
 import dev.leasehold.run.local.RunRecord;
 import java.io.IOException;
@@ -98,7 +98,7 @@ class StatusTextTest {
     PrintStream nowhere =
         new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);
     Terminal terminal = new Terminal(nowhere, nowhere, true);
-    FullReport made = CommandReports.of(host, all ? Detail.ALL_LEASES : Detail.STATUS);
+    StatusDocument made = CommandReports.of(host, all ? Detail.ALL_LEASES : Detail.STATUS);
     return new View(
         Reports.of(directory, terminal),
         new Reports.Reported(directory, made),

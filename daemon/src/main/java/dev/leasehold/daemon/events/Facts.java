@@ -180,7 +180,7 @@ public final class Facts {
             + ")";
     String end =
         switch (from.end()) {
-          case DEAD -> "is dead";
+          case DEAD -> "is down";
           case LEFT -> "has left without releasing it";
           case JOINED_ANEW -> "has rejoined since";
         };

@@ -63,7 +63,6 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -489,15 +488,6 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
                 controllers.orElseThrow().scheduler().status().stream()
                     .map(guest -> GuestHistory.of(guest.record(), cluster.facts()::policyOf, now)))
         .toList();
-  }
-
-  @Override
-  public Map<UUID, List<String>> recordedDisks() {
-    Map<UUID, List<String>> disks = new HashMap<>();
-    controllers.stream()
-        .flatMap(it -> it.scheduler().status().stream())
-        .forEach(guest -> disks.put(guest.record().uuid(), guest.record().guest().disks()));
-    return disks;
   }
 
   @Override

@@ -292,13 +292,19 @@ final class Metrics implements LeaseListener {
   private void setHosts(LockspaceView view, int lockspaces) {
     String lockspace = view.spec().name().toString();
     List<SeenHost> seen = daemon.hosts(view);
-    for (String each : SeenHost.STATE_TEXTS) {
-      long count = seen.stream().filter(host -> host.stateText().equals(each)).count();
+    for (String each : List.of("alive", "unknown", "silent", "dead", "damaged", "left")) {
+      long count = seen.stream().filter(host -> stateLabel(host).equals(each)).count();
       hosts.labelValues(lockspace, each).set((double) count);
     }
     daemon.named(view, seen, lockspaces).stream()
         .filter(host -> host.isUnresponsive() && host.successor(seen).isEmpty())
-        .forEach(host -> missing.labelValues(lockspace, host.name(), host.stateText()).set(1));
+        .forEach(host -> missing.labelValues(lockspace, host.name(), stateLabel(host)).set(1));
+  }
+
+  /** Alert rules of users match these values, so two of them differ from those of the tables. */
+  private static String stateLabel(SeenHost host) {
+    return Map.of("unresponsive", "silent", "down", "dead")
+        .getOrDefault(host.stateText(), host.stateText());
   }
 
   private void setGuests(Report report) {

@@ -15,7 +15,7 @@ import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.ReportSocket;
 import dev.leasehold.report.json.Json;
-import dev.leasehold.report.status.FullReport;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.status.StatusSocket;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
@@ -32,8 +32,8 @@ import java.util.function.Supplier;
 /**
  * Serves the daemon's report at a Unix socket (docs/reference/report.md). A client connects,
  * receives the report as one line of JSON, and then sees the end of the stream. Scripts get the
- * {@link Report}, and send nothing. Commands get the {@link FullReport} at another socket, after
- * they have sent a request ({@link StatusSocket}). Cockpit gets the {@link PageReport} there.
+ * {@link Report}, and send nothing. Commands and Cockpit get the {@link StatusDocument} around it
+ * at another socket, after they have sent a request ({@link StatusSocket}).
  *
  * <p>Each client is served on a platform thread of its own and for a limited time. A client that
  * does not read therefore delays neither renewals nor other clients.
@@ -137,8 +137,8 @@ public final class ReportServer implements AutoCloseable {
       Optional<String> failure = test(notifier, client.peer().uid());
       return Optional.of(() -> new StatusSocket.TestOutcome(failure));
     }
-    if (line.equals(StatusSocket.PAGE)) {
-      return Optional.of(status.pageForUser(client.peer().uid()));
+    if (line.equals(StatusSocket.PAGE) || line.equals(StatusSocket.HIDDEN_PAGE)) {
+      return Optional.of(status.pageForUser(client.peer().uid(), line.equals(StatusSocket.PAGE)));
     }
     Optional<StatusSocket.Question> question = StatusSocket.Question.parse(line);
     return question.isEmpty()
@@ -251,7 +251,7 @@ public final class ReportServer implements AutoCloseable {
   }
 
   private static void loadJson() {
-    Json.prepare(FullReport.class);
+    Json.prepare(StatusDocument.class);
     var _ = Json.line(new Report.Builder("").build());
   }
 

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.status;
 
-import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.daemon.files.DaemonEvent;
+import dev.leasehold.ha.placement.HostLoad;
+import dev.leasehold.linux.Account;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.json.Json;
-import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.GuestSource;
 import dev.leasehold.report.status.HostStatus;
 import dev.leasehold.report.status.ReportMaker;
 import dev.leasehold.report.status.ScanMode;
+import dev.leasehold.report.status.StatusDocument;
+import dev.leasehold.report.status.StatusDocument.PagePart;
+import dev.leasehold.report.status.StatusDocument.Renewal;
 import dev.leasehold.report.status.StatusSocket;
 import java.io.IOException;
 import java.util.List;
@@ -23,20 +27,16 @@ import java.util.function.Supplier;
 public final class StatusProvider {
   private final DaemonView daemon;
   private final Optional<GuestSource> guests;
-  private final Supplier<List<HostRecord>> records;
   private final ReportMaker maker;
 
   /**
    * Creates the maker, which reads nothing until it is asked.
    *
    * @param guests the service that keeps the states of guests; empty if libvirt is not served
-   * @param records the host records of the lease store; must not block
    */
-  public StatusProvider(
-      DaemonView daemon, Optional<GuestSource> guests, Supplier<List<HostRecord>> records) {
+  public StatusProvider(DaemonView daemon, Optional<GuestSource> guests) {
     this.daemon = daemon;
     this.guests = guests;
-    this.records = records;
     this.maker =
         new ReportMaker(
             EngineKnowledge.storeOf(daemon),
@@ -50,24 +50,45 @@ public final class StatusProvider {
     return daemon;
   }
 
-  /** Returns the page's JSON for a client of the HTTP listener. */
+  /** Returns the page's JSON for a client of the HTTP listener, who gets no links or actions. */
   public String pageForListener() {
-    return Json.line(page(PageReport.Audience.LISTENER).get());
+    return Json.line(current(true).forPage(guests, new PagePart(List.of(), events(), renewals())));
   }
 
-  /** Reads what the page needs, and returns the maker of its report for a user of the socket. */
-  public Supplier<?> pageForUser(int uid) {
-    return page(PageReport.Audience.atSocket(uid));
+  /**
+   * Reads what the page needs, and returns the maker of the document for a user of the socket. Only
+   * root gets events, because QEMU's user may be in the socket's group.
+   */
+  public Supplier<StatusDocument> pageForUser(int uid, boolean isVisible) {
+    HostStatus status = current(isVisible);
+    if (uid != Account.ROOT.uid()) {
+      return () -> status.forPage(guests, new PagePart(List.of(), List.of(), renewals()));
+    }
+    List<HostLoad> cluster = guests.map(GuestSource::hostLoads).orElse(List.of());
+    return () -> status.forPage(guests, new PagePart(cluster, events(), renewals()));
   }
 
-  private Supplier<PageReport.Page> page(PageReport.Audience audience) {
-    HostStatus status = current();
-    return () -> new PageReport(daemon, status, records.get(), guests).shownTo(audience);
+  private List<DaemonEvent.AsJson> events() {
+    return daemon.context().events().last().stream().map(DaemonEvent::json).toList();
+  }
+
+  private List<Renewal> renewals() {
+    long now = daemon.clock().monotonicSeconds();
+    return daemon.manager().lockspaces().all().stream()
+        .filter(view -> view.spec().path().equals(daemon.lockspace().toString()))
+        .flatMap(view -> daemon.renewals(view).stream())
+        .map(
+            it ->
+                new Renewal(
+                    now - it.timestamp(),
+                    Math.max(it.readTime().toNanos(), it.writeTime().toNanos()) / 1e6,
+                    it.nextTimeouts() + it.nextErrors()))
+        .toList();
   }
 
   /** Returns the present status for the page, and starts the reads for the page's next refresh. */
-  public HostStatus current() {
-    return maker.current(new EngineKnowledge(daemon), renewsInTime());
+  private HostStatus current(boolean isVisible) {
+    return maker.current(new EngineKnowledge(daemon), isVisible && renewsInTime());
   }
 
   /** Whether no renewal of this host is overdue, so that the storage can bear reads for a page. */
@@ -87,7 +108,7 @@ public final class StatusProvider {
    *     finds
    * @throws IOException if the command has gone
    */
-  public Optional<FullReport> answer(StatusSocket.Question question, ReportMaker.Client client)
+  public Optional<StatusDocument> answer(StatusSocket.Question question, ReportMaker.Client client)
       throws IOException {
     EngineKnowledge host = new EngineKnowledge(daemon);
     return host.uses(question.store())

@@ -130,7 +130,7 @@ export const mute = problem => openDialog({
   body: [el("blockquote", {}, problem.words), paragraph(problem.muted
     ? "The problem counts again for the verdict, notifications and alerts."
     : "The problem is still shown, but raises no alarm on any host until it ends or gets worse.")],
-  command: () => ({ verb: "mute", options: [problem.muted && "--end"], operands: problem.mute }),
+  command: () => ({ verb: "mute", options: [problem.muted && "--end"], operands: [problem.kind, problem.mute_subject] }),
 });
 
 export function confirmFence(host) {

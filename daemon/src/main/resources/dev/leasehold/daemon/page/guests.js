@@ -3,9 +3,9 @@
 
 import { migrate, sendAllHome, sendHome, start, stop, switchHa } from "./actions.js";
 import { byId, draw, el } from "./dom.js";
-import { needsAttention } from "./rows.js";
+import { needsAttention, openHosts } from "./rows.js";
 import { cockpit, isAdmin } from "./session.js";
-import { Pager, button, name, note, tag } from "./widgets.js";
+import { Pager, button, clock, gib, name, note, tag } from "./widgets.js";
 
 const DNS_NAME = /^[a-z0-9][a-z0-9.-]*$/i;
 const MOVABLE = ["running", "paused", "stopped"];
@@ -35,11 +35,11 @@ export function showGuestsOf(host) {
 }
 
 /** Returns the guest's name, which leads to cockpit-machines on its host if both names are sealed. */
-function linkedName(row, report) {
+function linkedName(row, status) {
   const guest = row.sealed;
   if (!cockpit || !guest) return name(row.name);
   const path = `/machines#/vm?name=${encodeURIComponent(guest.name)}&connection=system`;
-  if (guest.host === report.host) {
+  if (guest.host === status.report.host.name) {
     const onclick = event => {
       event.preventDefault();
       cockpit.jump(path);
@@ -51,19 +51,28 @@ function linkedName(row, report) {
     : name(guest.name);
 }
 
-/** A path that is too long for its line breaks after a slash. */
-const disk = path =>
-  el("p", { class: "soft small" }, path.split(/(?<=\/)/).map(part => el("span", { class: "whole" }, part)));
+function stateWords({ state, failover_at: at }, status) {
+  const when = at ? `${state === "waiting_for_host" ? " until" : " at"} ${clock(at, status)}` : "";
+  return state.replaceAll("_", " ") + when;
+}
+
+function uptime({ running_since: since }, status) {
+  if (!since) return undefined;
+  const minutes = Math.max(0, Math.floor((Date.parse(status.time) - Date.parse(since)) / 60_000));
+  const hours = Math.floor(minutes / 60);
+  return hours >= 48 ? `${Math.floor(hours / 24)} days` : hours ? `${hours} h ${minutes % 60} min` : `${minutes} min`;
+}
 
 const haSetting = guest => [
   isAdmin() && button("ha", "", () => switchHa(guest),
     { role: "switch", "aria-checked": String(guest.ha !== "off"), "aria-label": `HA of ${guest.name}` }),
-  guest.ha === "blocked" ? tag("warn", guest.ha_words) : guest.ha_words,
+  guest.ha === "blocked" ? tag("warn", "cannot fail over")
+    : guest.ha === "on" && guest.state === "failed" ? "not restarted" : guest.ha,
 ];
 
 /** @param open the sealed records of the hosts that take guests */
 function actions({ sealed: guest, state, isAway }, open) {
-  if (!guest) return undefined;
+  if (!guest || guest.local_disk) return undefined;
   const targets = MOVABLE.includes(state) ? open.filter(host => host.name !== guest.host) : [];
   const action = (id, label, onclick) => button(id, label, onclick, { "aria-label": `${label} ${guest.name}` });
   return el("div", { class: "actions" },
@@ -73,17 +82,19 @@ function actions({ sealed: guest, state, isAway }, open) {
     STOPPABLE.includes(state) && action("stop", "Stop", () => stop(guest)));
 }
 
-function table(rows, report, open) {
-  const hasHa = report.guests.some(guest => guest.uuid);
-  const titles = ["Guest", "State", "Host", hasHa && "HA", "Disks"].filter(Boolean);
-  const body = row => el("tbody", { "data-key": row.sealed?.uuid ?? row.name },
+function table(rows, status, open) {
+  const hasHa = status.report.guests.some(guest => guest.uuid);
+  const titles = ["Guest", "State", "Host", hasHa && "HA", "Memory", "Uptime on host"].filter(Boolean);
+  const body = row => el("tbody", { "data-key": row.sealed?.uuid ?? `${row.host} ${row.name}` },
     el("tr", { "data-guest": row.name },
-      el("th", { scope: "row" }, linkedName(row, report)),
-      el("td", {}, tag(row.tone, row.words)),
+      el("th", { scope: "row" }, linkedName(row, status)),
+      el("td", {}, tag(row.tone, stateWords(row, status)), !row.protected && [" ", tag("bad", "NOT PROTECTED")]),
       el("td", { "data-label": "on" }, name(row.host),
         row.isAway && el("p", { class: "soft small home" }, "home: ", name(row.sealed?.home))),
-      hasHa && el("td", { class: "ha", "data-label": "HA" }, row.sealed && haSetting(row.sealed)),
-      el("td", { class: "disks" }, row.isUnprotected && tag("bad", "NOT PROTECTED"), row.disks.map(disk)),
+      hasHa && el("td", { class: "ha", "data-label": "HA" }, row.local_disk ? el("span", { class: "soft" }, "off (local disk)")
+        : row.sealed ? haSetting(row.sealed) : row.ha),
+      el("td", { class: "number" }, row.memory_mib && gib(row.memory_mib)),
+      el("td", { class: "number", "data-label": "up" }, uptime(row, status)),
       isAdmin() && el("td", {}, actions(row, open))),
     row.cause && el("tr", { class: "cause" }, el("td", { colspan: titles.length + isAdmin() }, note(row.cause))));
   return el("table", {},
@@ -106,24 +117,15 @@ function filtered(guests) {
   const text = textFilter.value.trim().toLowerCase();
   return guests.filter(GROUPS[groupFilter.value])
     .filter(row => !hostFilter.value || row.host === hostFilter.value)
-    .filter(row => [row.name, ...row.disks].some(it => it.toLowerCase().includes(text)));
+    .filter(row => row.name.toLowerCase().includes(text));
 }
 
-function whyEmpty(report, guests) {
-  if (guests.length) return "No guest matches the filters.";
-  return report.lockspaces.every(space => space.health === "joining")
-    ? "No guest is known before this host has joined."
-    : "No guest has leases. A guest appears here when it is started.";
-}
-
-export function drawGuests({ report, hosts, guests }) {
+export function drawGuests({ status, hosts, guests }) {
   drawFilters(guests);
-  const open = hosts.filter(host => host.canMoveGuests && !host.sealed.drained).map(host => host.sealed);
+  const open = openHosts(hosts);
   const canGoHome = row => row.isAway && open.some(host => host.name === row.sealed?.home);
   draw(byId("guest-actions"), isAdmin() && guests.some(canGoHome) && button("home", "Send all home", sendAllHome));
   const [shown, pages] = pager.split(filtered(guests));
-  draw(byId("guests"),
-    shown.length ? table(shown, report, open) : el("p", { class: "empty" }, whyEmpty(report, guests)),
-    pages,
-    report.lease_files_left_out && note(`${report.lease_files_left_out} more lease files are not shown.`));
+  const whyEmpty = guests.length ? "No guest matches the filters." : "This host knows no guest.";
+  draw(byId("guests"), shown.length ? table(shown, status, open) : el("p", { class: "empty" }, whyEmpty), pages);
 }

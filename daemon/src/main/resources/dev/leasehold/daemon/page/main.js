@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The page "High availability", for Cockpit and for the daemon's listener. It polls the daemon's
-// report, and has one module draw each section. It decides nothing: see actions.js.
+// document (docs/reference/report.md), and has one module draw each section. It decides nothing:
+// see actions.js.
 
 import { byId, draw, el } from "./dom.js";
 import { drawGuests } from "./guests.js";
@@ -8,74 +9,86 @@ import { drawHistory, refreshHistory } from "./history.js";
 import { drawHosts } from "./hosts.js";
 import { drawProgress } from "./progress.js";
 import { guestRows, hostRows } from "./rows.js";
-import { hasLimitedAccess, isHidden, readReport } from "./session.js";
+import { NO_ANSWER, cockpit, hasLimitedAccess, isAdmin, isHidden, readStatus, showInMenu } from "./session.js";
 import { drawStorage } from "./storage.js";
 import { followTheme } from "./theme.js";
 import { drawVerdict, splitVerdict } from "./verdict.js";
-import { prose } from "./widgets.js";
+import { clock, prose } from "./widgets.js";
 
 const POLL_MS = 2000;
 const OLD_AFTER_MS = 15_000;
 
-/** The last report with its rows, and when it first arrived: the host's clock may differ from ours. */
+/** Cockpit loads the page at the login, and keeps it hidden, so that its menu shows our alarm. */
+const HIDDEN_POLL_MS = cockpit ? 60_000 : Infinity;
+
+/** The last document with its rows, and when it first arrived: the host's clock may differ from ours. */
 let view;
 
-/** Why the last attempt has brought no report. */
+/** Why the last attempt has brought no document. */
 let failure;
 
 const isOld = () => Boolean(view) && (Boolean(failure) || Date.now() - view.arrivedAt > OLD_AFTER_MS);
 
-async function pollReport() {
+async function poll() {
   try {
-    const report = await readReport();
-    const guests = guestRows(report);
-    const arrivedAt = report.time === view?.report.time ? view.arrivedAt : Date.now();
-    view = { report, guests, hosts: hostRows(report, guests), arrivedAt };
+    const status = await readStatus();
+    const guests = guestRows(status);
+    const arrivedAt = status.time === view?.status.time ? view.arrivedAt : Date.now();
+    view = { status, guests, hosts: hostRows(status, guests), arrivedAt };
     failure = undefined;
-    refreshHistory(report);
+    showInMenu(status.verdict);
+    if (!isHidden()) refreshHistory(status);
   } catch (error) {
     failure = error.message;
+    showInMenu({ level: failure === NO_ANSWER ? "unknown" : "ok", words: failure });
   }
   drawPage();
 }
 
 function staleness() {
-  if (!view) return failure ? [failure] : [];
+  if (!view) return failure;
+  const { status } = view;
   return isOld()
-    ? [`This page is out of date: it shows the report of ${view.report.clock}. ${failure ?? "Waiting for the daemon."}`]
-    : view.report.not_current.map(words => `Not current: ${words}.`);
+    ? `This page is out of date: it shows the state of ${clock(status.time, status)}. ${failure ?? "Waiting for the daemon."}`
+    : status.not_current && `Not current: ${status.not_current}.`;
 }
 
 function drawPage() {
   document.body.classList.toggle("old", isOld());
   byId("read-only").hidden = !hasLimitedAccess();
-  draw(byId("stale"), staleness().map(text => el("p", { class: "alert warn" }, prose(text))));
+  const stale = staleness();
+  draw(byId("stale"), stale && el("p", { class: "alert warn" }, prose(stale)));
   drawProgress();
   if (!view) return;
-  const { report } = view;
-  const alarm = isOld() ? "Out of date" : report.verdict.level !== "ok" && splitVerdict(report.verdict)[0];
-  document.title = `${alarm || "High availability"} – ${report.host}`;
-  draw(byId("origin"), `Seen from ${report.host} at ${report.clock} · Leasehold ${report.version}`);
+  const { status } = view;
+  const host = status.report.host.name;
+  const alarm = isOld() ? "Out of date" : status.verdict.level !== "ok" && splitVerdict(status.verdict)[0];
+  document.title = `${alarm || "High availability"} – ${host}`;
+  draw(byId("origin"), `Seen from ${host} at ${clock(status.time, status)}`);
   byId("summary").hidden = byId("details").hidden = false;
-  drawVerdict(report, isOld());
+  drawVerdict(view, isOld());
   drawHosts(view, isOld());
   drawGuests(view);
-  drawHistory(report);
-  drawStorage(report);
+  drawHistory(status);
+  drawStorage(view);
 }
 
-/** Polls while the page is visible, and never begins a poll before the last one has ended. */
+/** Never begins a poll before the last one has ended. A change of the user's rights makes a poll due. */
 async function keepPolling() {
-  const isSkipped = isHidden();
-  try {
-    if (!isSkipped) await pollReport();
-  } finally {
-    setTimeout(keepPolling, isSkipped ? 250 : POLL_MS);
+  let polledAt = -Infinity;
+  let wasAdmin;
+  for (;;) {
+    if (performance.now() - polledAt >= (isHidden() ? HIDDEN_POLL_MS : POLL_MS) || wasAdmin !== isAdmin()) {
+      wasAdmin = isAdmin();
+      await poll().catch(reportError);
+      polledAt = performance.now();
+    }
+    await new Promise(resolve => setTimeout(resolve, 250));
   }
 }
 
 followTheme();
 window.addEventListener("redraw", drawPage);
 keepPolling();
-// A report also grows old while the page is hidden, or while the daemon hangs.
+// A document also grows old while the page is hidden, or while the daemon hangs.
 setInterval(() => isOld() !== document.body.classList.contains("old") && drawPage(), 1000);

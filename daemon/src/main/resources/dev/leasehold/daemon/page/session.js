@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // The page's way to its host: through Cockpit, or else by HTTP to the daemon's read-only listener.
 
-import { redraw } from "./dom.js";
+import { printable, redraw } from "./dom.js";
 
 /** Cockpit's API, which is undefined if the daemon's listener has served the page. */
 export const cockpit = window.cockpit;
 
 const SOCKET = "/run/sanlock/status.sock";
 const TIMEOUT_MS = 30_000;
-const NO_ANSWER = 'The daemon does not answer. Run "leasehold status" on its host to learn why.';
+export const NO_ANSWER = 'The daemon does not answer. Run "leasehold status" on its host to learn why.';
 
 const superuser = cockpit?.dbus(null, { bus: "internal" }).proxy("cockpit.Superuser", "/superuser");
 superuser?.addEventListener("changed", redraw);
@@ -18,7 +18,15 @@ export const isAdmin = () => ![undefined, "init", "none"].includes(superuser?.Cu
 
 export const hasLimitedAccess = () => superuser?.Current === "none";
 
-export const isHidden = () => (cockpit ?? document).hidden;
+/** A preloaded frame has no width, even before Cockpit has told it that it is hidden. */
+export const isHidden = () => (cockpit ?? document).hidden || !innerWidth;
+
+/** Gives our entry in Cockpit's menu the sign of a verdict, unless all is well. */
+export function showInMenu({ level, words }) {
+  const type = { notice: "info", warning: "warning", unknown: "warning", critical: "error" }[level];
+  const sign = type ? { type, title: printable(words) } : null;
+  cockpit?.transport.control("notify", { page_status: sign });
+}
 
 /** Runs a program as root, without a shell. Its errors are part of its output. */
 export const spawn = (argv, options) =>
@@ -28,8 +36,8 @@ export const spawn = (argv, options) =>
 export const outputOf = process => new Promise((resolve, reject) =>
   process.then(resolve, (error, output) => reject(new Error(output?.trim() || error.message))));
 
-/** Resolves to the daemon's report, or rejects with a message for the user. */
-export async function readReport() {
+/** Resolves to the daemon's document, or rejects with a message for the user. */
+export async function readStatus() {
   try {
     return JSON.parse(await (cockpit ? askSocket() : askListener()));
   } catch (error) {
@@ -58,6 +66,6 @@ function askSocket() {
       if (problem) reject(new Error(message?.includes("[Errno 13]") ? "access-denied" : problem));
       else resolve(new Blob(parts).text());
     });
-    channel.send(new TextEncoder().encode("page\n"));
+    channel.send(new TextEncoder().encode(isHidden() ? "hidden-page\n" : "page\n"));
   });
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// Plots how long the renewals of this host's lease have taken in the last hour.
+// Fills the folded section: the hosts' ids and timeouts, the promises for an outage, and a plot of
+// how long the renewals of this host's lease have taken in the last hour.
 
 import { byId, draw, el, svg } from "./dom.js";
-import { Pager, count, note } from "./widgets.js";
+import { count, name, note } from "./widgets.js";
 
 const HOUR_SECONDS = 3600;
 const PLOT = { width: 340, height: 130, left: 48, top: 18, bottom: 108 };
-const pager = new Pager(3, "lockspaces");
 
 const duration = ms => (ms < 1000 ? `${Math.round(ms)} ms` : `${Number((ms / 1000).toFixed(1))} s`);
 
@@ -32,25 +32,30 @@ function plot(renewals, slowest, limit) {
     renewals.filter(it => it.failures).map(it => svg("circle", { r: 4, cx: x(it.age), cy: top })));
 }
 
-function lockspace(space) {
-  const renewals = space.renewals
-    .map(([age, read, write, failures]) => ({ age, ms: Math.max(read, write), failures }))
-    .filter(it => it.age <= HOUR_SECONDS);
-  const where = `${space.store}, host id ${space.host_id}`;
-  if (!renewals.length) return el("div", {}, el("p", {}, "No renewal in the last hour."), note(where));
-  const limit = 1000 * space.io_timeout;
+function latency({ page, here }) {
+  const renewals = page?.renewals.filter(it => it.age <= HOUR_SECONDS) ?? [];
+  if (!here || !renewals.length) return el("p", {}, "No renewal to show.");
+  const limit = 1000 * here.io_timeout;
   const slowest = Math.max(...renewals.map(it => it.ms));
   const failures = renewals.reduce((sum, it) => sum + it.failures, 0);
-  return el("div", {},
+  return [
     failures && el("p", {}, el("strong", {}, `${count(failures, "attempt")} to renew failed.`)),
     el("p", {}, `At most ${duration(slowest)} in the last hour, of ${duration(limit)} that a renewal may take.`),
     plot(renewals, slowest, limit),
-    note(`${where}, renewed ${space.renewed_seconds_ago} s ago`));
+    note(`renewed ${here.unrenewed} s ago`),
+  ];
 }
 
-export function drawStorage(report) {
-  const [shown, pages] = pager.split(report.lockspaces);
-  draw(byId("renewals"),
-    shown.length ? shown.map(lockspace) : el("p", { class: "empty" }, "This host has not joined a lease store."),
-    pages);
+export function drawStorage({ status, hosts }) {
+  const promises = new Map(status.report.outages[0]?.witnesses.map(it => [it.host, it.promises]));
+  const facts = host => el("li", {}, name(host.name), ": ", [
+    `host id ${host.host_id}`,
+    `io timeout ${host.io_timeout} s`,
+    host.version && `version ${host.version}`,
+    host.watchdog && `watchdog of ${host.fire_timeout} s`,
+    promises.has(host.key) && `${promises.get(host.key) ? "promises" : "does not promise"} to wait in an outage`,
+  ].filter(Boolean).join(" · "));
+  draw(byId("technical"),
+    el("div", {}, el("h3", {}, `Hosts in ${status.lease_dir}`), el("ul", {}, hosts.filter(it => it.host_id).map(facts))),
+    el("div", {}, el("h3", {}, "Storage latency"), latency(status)));
 }

@@ -1,41 +1,86 @@
 // SPDX-License-Identifier: Apache-2.0
-// Shows the first line of "leasehold status", and the problems with their remedies.
+// Shows the first line of "leasehold status", and below it the incidents with their remedies.
 
-import { mute } from "./actions.js";
-import { byId, draw, el } from "./dom.js";
+import { confirmFence, endDrain, mute, start } from "./actions.js";
+import { byId, draw, el, printable } from "./dom.js";
+import { openHosts } from "./rows.js";
 import { isAdmin } from "./session.js";
-import { Pager, button, icon, prose, tag } from "./widgets.js";
+import { Pager, button, clock, count, icon, note, prose, tag } from "./widgets.js";
 
-const TONES = { ok: "ok", warning: "warn", critical: "bad", unknown: "none" };
-const pager = new Pager(5, "problems");
+const TONES = { ok: "ok", notice: "info", warning: "warn", critical: "bad", unknown: "none" };
+const MAX_CONSEQUENCES = 8;
+
+/** A message names a command in double quotes, or after a colon and up to the end of the clause. */
+const PROGRAM = String.raw`(?:leasehold|virsh|systemctl|journalctl|modprobe|chown|chmod|kill(?= -))`;
+const CALL = String.raw`${PROGRAM}(?: (?:'[^']*'|\\'|[^\s,;()'".\\]|\.(?=\S))+)+`;
+const COMMAND = new RegExp(String.raw`"(${CALL})"|(?<=: )(${CALL}(?:(?:;| &&) ${CALL})*)(?=$|[,;.)])`);
+
+const openPager = new Pager(5, "incidents");
+const endedPager = new Pager(3, "ended incidents");
 
 /** Splits a verdict at its first colon or semicolon into a heading and the rest. */
 export const splitVerdict = verdict => verdict.words.split(/[:;] (.*)/s);
 
-const remedy = line => line.remedy && el("p", { class: "remedy" }, prose(line.remedy));
+/** Browsers have no clipboard for a page that came by HTTP. There a click selects the command. */
+const command = text => el("span", { class: "command" }, el("code", {}, text),
+  navigator.clipboard && button("copy", "Copy", () => navigator.clipboard.writeText(printable(text)),
+    { class: "link", "aria-label": `Copy ${printable(text)}` }));
 
-const muteButton = line => isAdmin() && line?.mute
-  && button("mute", line.muted ? "Unmute" : "Mute", () => mute(line),
-    { class: "plain", "data-key": line.mute.join(" ") });
+const withCommands = text => text.split(COMMAND).map((part, index) => part && (index % 3 ? command : prose)(part));
 
-const problem = line =>
-  el("li", { class: "problem", "data-key": line.mute?.join(" ") },
-    icon(line.level === "ok" ? "info" : TONES[line.level]),
-    el("div", {}, el("p", {}, line.muted && [tag("none", "muted"), " "], prose(line.words)), remedy(line)),
-    muteButton(line));
+/** Returns the buttons that remedy a problem, or that mute it. */
+function buttons(problem, { hosts, guests }, isOld) {
+  if (!isAdmin() || isOld) return undefined;
+  const host = problem.host && hosts.find(it => it.key === problem.host)?.sealed;
+  const guest = problem.kind === "guest_down"
+    && guests.find(it => it.name === problem.guest && it.state === "failed")?.sealed;
+  return el("div", { class: "actions", "data-key": `${problem.kind} ${problem.mute_subject} ${problem.guest} ${problem.host}` },
+    problem.kind === "fencing_needed" && host?.awaits_fencing
+      && button("fence", "Confirm fence", () => confirmFence(host), { class: "danger" }),
+    problem.kind === "host_drained" && host?.alive && button("end-drain", "End drain", () => endDrain(host)),
+    guest && button("start", "Start", () => start(guest, openHosts(hosts))),
+    "mute_subject" in problem
+      && button("mute", problem.muted ? "Unmute" : "Mute", () => mute(problem), { class: "plain" }));
+}
 
-export function drawVerdict({ verdict, problem_lines: lines }, isOld) {
-  // An old report must not look like good news.
+function openIncident({ id, level, summary, action, since, problems }, view, isOld) {
+  const [cause, ...consequences] = problems;
+  const muted = problem => problem?.muted && [tag("none", "muted"), " "];
+  const consequence = problem =>
+    el("li", {}, el("p", {}, muted(problem), withCommands(problem.words)), buttons(problem, view, isOld));
+  const hidden = consequences.length - MAX_CONSEQUENCES;
+  return el("li", { class: "incident", "data-key": id },
+    icon(TONES[level]),
+    el("div", {},
+      el("p", {}, muted(cause), withCommands(summary),
+        since && el("span", { class: "soft small whole since" }, `since ${clock(since, view.status)}`)),
+      action && el("p", { class: "remedy" }, withCommands(action))),
+    cause && buttons(cause, view, isOld),
+    consequences.length && el("ul", { class: "consequences" },
+      consequences.slice(0, MAX_CONSEQUENCES).map(consequence),
+      hidden > 0 && el("li", {}, withCommands(`${count(hidden, "further problem")}: leasehold status --all`))));
+}
+
+const endedIncident = ({ id, summary, since, ended }, status) =>
+  el("li", { class: "incident", "data-key": `${id} ${ended}` },
+    el("span", { class: "dot" }),
+    el("div", {},
+      el("p", {}, prose(summary)),
+      note(`${since ? `${clock(since, status)} to` : "until"} ${clock(ended, status)}`)));
+
+export function drawVerdict(view, isOld) {
+  const { verdict, incidents } = view.status;
+  // An old document must not look like good news.
   const tone = isOld ? "none" : TONES[verdict.level];
   const [heading, rest] = splitVerdict(verdict);
-  const quotesProblem = verdict.also.length < lines.length;
   byId("summary").className = `card ${tone}`;
   draw(byId("verdict"), icon(tone),
-    el("div", {},
-      el("h2", {}, isOld && "Last known: ", prose(heading)),
-      rest && el("p", {}, prose(rest)),
-      remedy(verdict)),
-    quotesProblem && muteButton(lines[0]));
-  const [shown, pages] = pager.split(lines.slice(quotesProblem ? 1 : 0));
-  draw(byId("problems"), shown.length && el("ul", { "aria-label": "Problems" }, shown.map(problem)), pages);
+    el("div", {}, el("h2", {}, isOld && "Last known: ", prose(heading)), rest && el("p", {}, withCommands(rest))));
+
+  const [open, openPages] = openPager.split(incidents.filter(it => !it.ended));
+  draw(byId("incidents"),
+    open.length && el("ul", { "aria-label": "Incidents" }, open.map(it => openIncident(it, view, isOld))), openPages);
+  const [ended, endedPages] = endedPager.split(incidents.filter(it => it.ended));
+  draw(byId("ended"), ended.length && [
+    el("h3", {}, "Ended in the last day"), el("ul", {}, ended.map(it => endedIncident(it, view.status))), endedPages]);
 }

@@ -8,6 +8,15 @@ export const count = (number, noun) => `${number} ${noun}${number === 1 ? "" : "
 
 export const gib = mib => `${(mib / 1024).toFixed(1)} GiB`;
 
+/** Returns a time in the host's zone, which all messages use, as a Date that is to be read in UTC. */
+export const onHost = (time, status) => new Date(Date.parse(time) + 1000 * status.utc_offset);
+
+/** Returns the time of day on the host, with the date unless that is today's. */
+export function clock(time, status) {
+  const [[date, ofDay], [today]] = [time, status.time].map(it => onHost(it, status).toISOString().split(/[T.]/));
+  return date === today ? ofDay : `${date} ${ofDay}`;
+}
+
 export const tag = (tone, text) => el("span", { class: `tag ${tone}` }, text);
 
 /** Returns a name that stays on one line, and cannot reverse the direction of the text around it. */

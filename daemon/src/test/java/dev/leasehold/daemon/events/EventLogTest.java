@@ -410,7 +410,7 @@ class EventLogTest {
                 + lease
                 + disk
                 + " host=\"kvm2\" pid=4242 holder=\"guest web1\" msg=\"disk /srv/\\\"a\\\".qcow2"
-                + " taken from host kvm2 (host id 2), which is dead, for guest web1, pid 4242\"",
+                + " taken from host kvm2 (host id 2), which is down, for guest web1, pid 4242\"",
             "INFO event=lease_taken_over"
                 + lease
                 + disk

@@ -289,9 +289,9 @@ class HttpServiceTest {
   }
 
   @Test
-  void theDataOfThePageHasLeasesAndEvents() throws Exception {
+  void theDataOfThePageHasGuestsAndEvents() throws Exception {
     assertThat(get("/status.json"))
-        .contains("\\u003cb>web1", "\"watchdog_protects\":false")
+        .contains("\"name\":\"web1\"", "\"protects\":false")
         .contains("\"level\":\"info\"", "\"facts\":{\"host_id\":1,\"generation\":1}");
   }
 
@@ -306,13 +306,6 @@ class HttpServiceTest {
     for (String path : List.of("/none.js", "/%2e%2e/page/index.html", "/%2e%2e/Daemon.class")) {
       assertThat(open(path, "GET").getResponseCode()).as(path).isEqualTo(404);
     }
-  }
-
-  @Test
-  void hostsHaveTheNamesThatPeopleGiveThem() throws Exception {
-    assertThat(get("/status.json"))
-        .startsWith("{\"host\":\"kvm1.example\"")
-        .contains("{\"host_id\":1,\"name\":\"kvm1.example\",\"raw_name\":\"" + SIGNED + "\"");
   }
 
   @Test

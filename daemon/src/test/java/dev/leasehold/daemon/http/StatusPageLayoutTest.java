@@ -3,10 +3,10 @@ package dev.leasehold.daemon.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.sun.net.httpserver.HttpExchange;
 import dev.leasehold.report.json.Json;
-import dev.leasehold.report.status.Headline;
 import dev.leasehold.testkit.Browser;
 import dev.leasehold.testkit.Needs;
 import java.io.ByteArrayInputStream;
@@ -16,9 +16,7 @@ import java.net.URLConnection;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -26,9 +24,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The status page of a large cluster in trouble, with a made-up report and a fake Cockpit. */
+/** The status page of a large cluster in trouble, with a made-up document and a fake Cockpit. */
 class StatusPageLayoutTest {
-  private static final String SPACE = "__LIBVIRT__DISKS__";
   private static final List<String> HOSTS = List.of("kvm1", "ginkgo", "rack-12-kvm-03.example.org");
   private static final String NOTE =
       "no other host could start it: on ginkgo,"
@@ -39,6 +36,8 @@ class StatusPageLayoutTest {
   private static final String STALE =
       "the storage of /srv/leases does not answer; last read at 12:03:00, 65 s ago";
 
+  private static final String FORMER =
+      "the disks that it had before it rejoined are free at 12:20:00";
   private static final String HOSTILE = "--cold <img src=x> $(id) %n&x=#";
   private static final String COMMANDS = "commands.join(' ')";
   private static final String LAST_COMMAND = "commands.at(-1)";
@@ -93,9 +92,9 @@ class StatusPageLayoutTest {
     assertThat(browser.value(all(".host header :is(.name, .tag)", "innerText")))
         .isEqualTo("ginkgo,alive,ginkgo,alive,kvm1,alive,rack-12-kvm-03.example.org,alive");
     assertThat(browser.value("document.body.innerText"))
-        .contains("its former host id 5 is unresponsive; its disks are free at 12:20:00")
-        .contains("Not current: " + STALE, "/recorded/1.qcow2")
-        .doesNotContain("not joined", SPACE, "/recorded/2.qcow2");
+        .contains(FORMER, "Not current: " + STALE, "4.0 GiB", "2 h 4 min")
+        .contains("2026-11-21 23:00:00 to 03:00:00")
+        .doesNotContain("not joined", "host id", "io timeout");
   }
 
   @Test
@@ -109,7 +108,7 @@ class StatusPageLayoutTest {
     assertThat(browser.value(names).split(",", -1)).hasSize(11).startsWith("web-shop-199");
 
     browser.value(one("[data-guest=web-shop-1995] [data-action=migrate]") + ".focus()");
-    state.withObject("/guests/1995").put("state", "paused");
+    state.withObject("/report/guests/1995").put("state", "paused");
     publish();
     browser.until(names, "web-shop-1995,web-shop-199,");
     assertThat(browser.value("document.activeElement.ariaLabel"))
@@ -118,12 +117,14 @@ class StatusPageLayoutTest {
 
   @Test
   void hostileNamesAreNeitherMarkupNorOptionsNorLinks() throws Exception {
-    state.withObject("/guests/1").put("name", HOSTILE).put("cause", HOSTILE);
-    state.withObject("/leases_of_others/0").put("name", HOSTILE).put("host", "evil.example");
-    state.withObject("/lockspaces/0/hosts/5").put("name", HOSTILE);
-    state.withObject("/events/0").put("words", HOSTILE);
+    state.withObject("/report/guests/1").put("name", HOSTILE).put("cause", HOSTILE);
+    state.withObject("/report/guests/2").put("name", HOSTILE).put("host", "evil.example");
+    state.withObject("/report/guests/2").putNull("uuid");
+    state.withObject("/hosts/5").put("name", HOSTILE);
+    state.withObject("/page/events/0").put("words", HOSTILE);
     state.withObject("/verdict").put("words", HOSTILE);
-    state.withObject("/problem_lines/0").putArray("mute").add("guest_down").add(HOSTILE);
+    state.withObject("/incidents/0").put("summary", HOSTILE).put("action", HOSTILE);
+    state.withObject("/incidents/0/problems/0").put("mute_subject", HOSTILE);
     open();
     type("#guest-filter", "<img");
     assertThat(browser.value(all("tbody th", "textContent"))).isEqualTo(HOSTILE + "," + HOSTILE);
@@ -136,7 +137,7 @@ class StatusPageLayoutTest {
 
     click("[data-action=mute]");
     confirm();
-    assertThat(browser.value(COMMANDS)).contains("leasehold|mute|--|guest_down|" + HOSTILE);
+    assertThat(browser.value(COMMANDS)).contains("leasehold|mute|--|host_offline|" + HOSTILE);
     click("[data-action=migrate]");
     confirm();
     assertThat(browser.value(LAST_COMMAND))
@@ -145,8 +146,8 @@ class StatusPageLayoutTest {
 
   @Test
   void offersStartAndStopByTheStateAndStartsOnAnyHost() throws Exception {
-    state.withObject("/guests/1").put("state", "stopped").put("state_words", "stopped");
-    state.withObject("/guests/4").put("state", "waiting_for_fencing");
+    state.withObject("/report/guests/1").put("state", "stopped");
+    state.withObject("/report/guests/4").put("state", "waiting_for_fencing");
     open();
     assertThat(actionsOf("web-shop-0")).isEqualTo("migrate,stop");
     assertThat(actionsOf("web-shop-4")).isEmpty();
@@ -201,20 +202,20 @@ class StatusPageLayoutTest {
   @Test
   void controlCharactersReachNeitherSentencesNorCommandsToCopy() throws Exception {
     String forged = "kvm9%c%cid".formatted(0x202e, 3); // A right-to-left override, and Ctrl-C.
-    state.withObject("/events/0").put("words", forged);
-    state.withObject("/problem_lines/0").putArray("mute").add("host_without_ha").add(forged);
+    state.withObject("/page/events/0").put("words", forged);
+    state.withObject("/incidents/0/problems/0").put("mute_subject", forged);
     open();
     type("#event-filter", "kvm9");
     click("[data-action=mute]");
 
     assertThat(browser.value(all("#events, dialog code", "textContent")))
-        .containsSubsequence("kvm9??id", "host_without_ha 'kvm9??id'");
+        .containsSubsequence("kvm9??id", "host_offline 'kvm9??id'");
   }
 
   @Test
   void fenceNeedsWaitingGuestAndTypedNameAndCurrentReport() throws Exception {
-    state.withObject("/cluster/hosts/1").put("alive", false).put("awaits_fencing", true);
-    state.withObject("/cluster/hosts/2").put("alive", false);
+    state.withObject("/page/cluster/1").put("alive", false).put("awaits_fencing", true);
+    state.withObject("/page/cluster/2").put("alive", false);
     open();
     String offered = all(".host:has([data-action=fence])", "dataset.host");
     assertThat(browser.value(offered)).isEqualTo("ginkgo");
@@ -235,12 +236,49 @@ class StatusPageLayoutTest {
   void saysThatTheReportIsOldUntilNewerOneArrives() throws Exception {
     open();
     browser.value("window.now += 60000");
-    browser.until(all("#stale", "innerText"), "out of date: it shows the report of 12:04:05");
+    browser.until(all("#stale", "innerText"), "out of date: it shows the state of 12:04:05");
     assertThat(browser.value(all("#verdict h2", "innerText"))).startsWith("Last known: ");
-    state.put("time", "2026-11-22T12:05:05Z");
+    state.put("time", "2026-11-22T11:05:05Z");
     publish();
     browser.until("document.title", "guest web-shop-7 is DOWN");
     assertThat(browser.value("document.body.innerText")).doesNotContain("out of date");
+  }
+
+  @Test
+  void eachRemedyIsAButtonOrACommand() throws Exception {
+    open();
+    assertThat(browser.value(all("#incidents code", "textContent")))
+        .isEqualTo("leasehold retire 'kvm 9',leasehold why web-shop-7");
+
+    click(".consequences [data-action=start]");
+    confirm();
+    assertThat(browser.value(LAST_COMMAND)).isEqualTo("leasehold|start|--|" + new UUID(0, 7));
+  }
+
+  @Test
+  void aHostIsDrainedOnlyIfNothingRunsThere() throws Exception {
+    state.withArray("/problems").addObject().put("kind", "host_drained").put("host", "kvm1");
+    open();
+    String shown = all("[data-host=kvm1] .tag", "innerText");
+    assertThat(browser.value(shown)).isEqualTo("takes no guests");
+
+    for (JsonNode guest : state.at("/report/guests")) {
+      ((ObjectNode) guest).put("host", "ginkgo");
+    }
+    publish();
+    browser.until(shown, "drained");
+  }
+
+  @Test
+  void aHiddenPageAsksForNoLeasesAndKeepsTheSignInCockpitsMenuTrue() throws Exception {
+    open();
+    assertThat(browser.value("[lastRequest, inMenu.type]")).isEqualTo("page,error");
+
+    state.withObject("/verdict").put("level", "ok");
+    browser.value("cockpit.hidden = true");
+    publish();
+    browser.value("window.ticks = 0, performance.now = () => 1e9 * ++ticks");
+    browser.until("[lastRequest, inMenu === null]", "hidden-page,true");
   }
 
   private void publish() {
@@ -304,81 +342,39 @@ class StatusPageLayoutTest {
 
   /** This host is back from two power cuts, and ginkgo has been cloned. */
   private static ObjectNode state() throws IOException {
-    List<ObjectNode> guests = new ArrayList<>();
-    List<ObjectNode> leases = new ArrayList<>();
+    String text =
+        """
+        {"time": "2026-11-22T11:04:05Z", "utc_offset": 3600, "lease_dir": "/srv/leases",
+         "verdict": {"level": "critical", "words": "guest web-shop-7 is DOWN: NOTE"},
+         "incidents": [
+          {"id": "host kvm 9", "level": "critical", "summary": "kvm 9 is down",
+           "action": "bring it back, or if it is gone for good: leasehold retire 'kvm 9'",
+           "since": "2026-11-22T11:00:00Z", "problems": [
+            {"kind": "host_offline", "host": "kvm 9", "mute_subject": "kvm 9", "words": "it is offline"},
+            {"kind": "guest_down", "guest": "web-shop-7", "words": "NOTE; see \\"leasehold why web-shop-7\\""}]},
+          {"id": "storage", "level": "ok", "summary": "the storage answers again", "problems": [],
+           "since": "2026-11-21T22:00:00Z", "ended": "2026-11-22T02:00:00Z"}],
+         "problems": [], "daemon": {"lockspaces": []},
+         "here": {"host_id": 1, "health": "well", "io_timeout": 10, "unrenewed": 3},
+         "report": {"host": {"name": "kvm1"}, "hosts": [], "offline_hosts": [], "outages": []},
+         "page": {"renewals": [], "events": [
+          {"time": "2026-11-22T11:04:00Z", "level": "error", "event": "guest_down", "words": "NOTE"}]}}
+        """;
+    ObjectNode state = Json.parse(text.replace("NOTE", NOTE), ObjectNode.class);
+    state
+        .put("not_current", STALE)
+        .putArray("hosts")
+        .add(host(1, "kvm1", "alive").put("own", true).put("note", FORMER))
+        .add(host(2, "ginkgo", "alive"))
+        .add(host(3, HOSTS.get(2), "alive"))
+        .add(host(4, "kvm1", "down").put("listed", false))
+        .add(host(5, "kvm1", "unresponsive").put("listed", false))
+        .add(host(6, "ginkgo", "alive"));
+    HOSTS.forEach(name -> state.withArray("/page/cluster").add(sealedHost(name)));
     for (int i = 0; i < 2000; i++) {
-      guests.add(guest(i));
-      if (i == 1) {
-        continue; // Its lease was not read before the outage.
-      }
-      leases.add(
-          Json.object()
-              .put("lockspace", SPACE)
-              .put("lease", "l" + i)
-              .put("disk", "/var/lib/libvirt/images/web-shop-" + i + ".qcow2")
-              .put("mode", "exclusive")
-              .put("host_id", 1 + i % 3)
-              .put("host", HOSTS.get(i % 3))
-              .put("state", "alive")
-              .put("pid", 1000 + i)
-              .put("name", "guest web-shop-" + i));
+      state.withArray("/report/guests").add(guest(i));
     }
-    List<ObjectNode> hosts =
-        List.of(
-            host(1, "kvm1", "alive")
-                .put("own", true)
-                .putPOJO(
-                    "former",
-                    List.of(
-                        "its former host id 5 is unresponsive; its disks are free at 12:20:00")),
-            host(2, "ginkgo", "alive"),
-            host(3, HOSTS.get(2), "alive"),
-            host(4, "kvm1", "dead").put("listed", false),
-            host(5, "kvm1", "silent").put("listed", false),
-            host(6, "ginkgo", "alive"));
-    ObjectNode lockspace =
-        Json.object()
-            .put("name", SPACE)
-            .put("path", "/srv/leases/" + SPACE)
-            .put("store", "/srv/leases")
-            .put("host_id", 1)
-            .put("health", "well")
-            .put("io_timeout", 10)
-            .put("renewed_seconds_ago", 3)
-            .putPOJO("hosts", hosts)
-            .putPOJO("renewals", List.of());
-    ObjectNode event =
-        Json.object()
-            .put("time", "2026-11-22T12:04:00Z")
-            .put("level", "error")
-            .put("event", "guest_down")
-            .put("words", NOTE);
-    ObjectNode problem = Json.object().put("level", "critical").put("words", NOTE);
-    List<ObjectNode> sealed = HOSTS.stream().map(StatusPageLayoutTest::sealedHost).toList();
-    ObjectNode report =
-        Json.object()
-            .put("time", "2026-11-22T12:04:05Z")
-            .putPOJO("problems", List.of())
-            .putPOJO("problem_lines", List.of(problem))
-            .putPOJO("cluster", Json.object().putPOJO("hosts", sealed))
-            .put("host", "kvm1")
-            .put("version", "1.2.3")
-            .put("clock", "12:04:05")
-            .putPOJO(
-                "verdict",
-                new Headline(Headline.Level.CRITICAL, "guest web-shop-7 is DOWN: " + NOTE, false)
-                    .json())
-            .putPOJO("lockspaces", List.of(lockspace))
-            .putPOJO("offline_hosts", List.of())
-            .putPOJO("drained_hosts", List.of())
-            .putPOJO("not_current", List.of(STALE))
-            .putPOJO("guests", guests)
-            .putPOJO("leases", List.of())
-            .putPOJO("leases_of_others", leases)
-            .putPOJO("stopped", List.of())
-            .putPOJO("events", List.of(event));
-    // The tests can change only a tree that consists of plain nodes.
-    return Json.parse(Json.line(report), ObjectNode.class);
+    return state;
   }
 
   private static ObjectNode sealedHost(String name) {
@@ -400,11 +396,10 @@ class StatusPageLayoutTest {
         .put("uuid", new UUID(0, number).toString())
         .put("home", HOSTS.get(number == 3 ? 2 : number % 3))
         .put("protected", true)
-        .putPOJO("recorded_disks", List.of("/recorded/" + number + ".qcow2"))
+        .put("memory_mib", 4096)
+        .put("running_since", isDown ? null : "2026-11-22T09:00:00Z")
         .put("state", isDown ? "failed" : "running")
-        .put("state_words", isDown ? "failed" : "running")
         .put("ha", isBlocked ? "blocked" : "on")
-        .put("ha_words", isBlocked ? "cannot fail over" : "on")
         .put("cause", isDown || isBlocked ? NOTE : "");
   }
 
@@ -413,12 +408,7 @@ class StatusPageLayoutTest {
         .put("host_id", id)
         .put("name", name)
         .put("state", state)
-        .put("own", false)
         .put("listed", true)
-        .putPOJO("silence", Optional.empty())
-        .put("version", "1.2.3")
-        .put("watchdog_protects", true)
-        .put("room_mib", 20_480)
         .put("io_timeout", 10);
   }
 }

@@ -3,8 +3,6 @@ package dev.leasehold.daemon.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cluster.HostFacts;
-import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.testkit.Browser;
@@ -79,11 +77,7 @@ class StatusPageTest {
     host(2).guest("web3", "/srv/images/web3.qcow2", "/srv/iso/debian.iso:shared");
     host(2).guest("mail", "/srv/images/mail.qcow2");
     host(3).guest("app", "/srv/images/app.qcow2");
-    List<HostRecord> records =
-        List.of(
-            host(2).record(new HostFacts("1.2.4", true, 2048), 0),
-            host(3).record(new HostFacts("0.9", true, 1024), 1)); // of an earlier generation
-    service = host(1).service(ListenAddress.parse("127.0.0.1:0"), records);
+    service = host(1).service(ListenAddress.parse("127.0.0.1:0"));
     service.start();
     browser = Browser.start();
     browser.setViewport(1100, 900, false);
@@ -112,22 +106,20 @@ class StatusPageTest {
   @Test
   void saysFirstThatAnotherHostIsUnresponsiveOrDead() throws Exception {
     // All is well: guests, hosts, what happened, and the storage at the end.
-    browser.until(TEXT, "app.qcow2"); // the leases of others are looked at one by one
-    browser.until(
-        HOSTS,
-        "kvm2.example alive 2.0 GiB free for guests 2 guests mail web3 version 1.2.4 watchdog io"
-            + " timeout 5 s kvm3.example alive 1 guest app io timeout 5 s");
+    browser.until(HOSTS, "kvm1.example this host alive 2 guests db2 web1 kvm2.example alive");
+    browser.until(HOSTS, "kvm3.example alive");
     assertThat(browser.value(FIRST)).isEqualTo("Protected guests db2 and web1");
-    browser.until(
-        GUESTS, "web3 running kvm2.example /srv/images/web3.qcow2 /srv/iso/debian.iso (shared)");
     assertThat(browser.value("[...document.querySelectorAll('h2')].map(e => e.innerText)"))
-        .endsWith(",Hosts,Guests,History,Storage latency");
+        .endsWith(",Hosts,Guests,History");
     assertThat(browser.value("document.querySelectorAll('a, .actions, [role=switch]').length"))
         .isEqualTo("0");
+    assertThat(browser.value(text("details"))).doesNotContain("io timeout");
+    browser.value("document.querySelector('summary').click()");
+    browser.until(TEXT, "kvm3.example: host id 3");
     assertThat(browser.value(TEXT)).containsPattern("At most [0-9.]+ m?s in the last hour, of 5 s");
     assertThat(brightness()).isGreaterThan(200);
     host(1).guest("new", "/srv/images/new.qcow2");
-    browser.until(GUESTS, "new running kvm1.example");
+    browser.until(GUESTS, "new active kvm1.example");
 
     // One host has lost its storage.
     host(3).freeze(true);
@@ -135,10 +127,10 @@ class StatusPageTest {
     assertThat(browser.value(FIRST))
         .containsPattern("^Protected, but host kvm3.example is unresponsive since " + CLOCK)
         .containsPattern("the disks of guest app are free at " + CLOCK);
-    browser.until(FIRST, "host kvm3.example is dead");
-    assertThat(browser.value("document.querySelector('#verdict .remedy').innerText"))
+    browser.until(FIRST, "host kvm3.example is down");
+    assertThat(browser.value("document.querySelector('#incidents .remedy').innerText"))
         .endsWith("start it on another host");
-    assertThat(browser.value(GUESTS)).startsWith("Guest State Host Disks app host dead");
+    assertThat(browser.value(HOSTS)).startsWith("kvm3.example down");
     assertThat(metrics())
         .contains("leasehold_host_missing{host=\"kvm3.example\",lockspace=", "\"dead\"} 1.0\n")
         .contains("leasehold_protected 1.0\n");
@@ -160,7 +152,6 @@ class StatusPageTest {
     browser.until("document.getElementById('summary').className", "bad"); // half of the time
     shoot("status-light.png", 1100, false);
     browser.until(FIRST, "LOST since");
-    browser.until(GUESTS, "web1 stopped at ");
     browser.until(FIRST, "guests db2 and web1 were stopped");
     assertThat(metrics())
         .contains("leasehold_protected 0.0\n")

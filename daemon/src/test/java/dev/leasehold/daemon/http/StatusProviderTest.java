@@ -24,8 +24,8 @@ import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest.Ha;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.Detail;
-import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.LeaseQuery;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.status.StatusSocket.Question;
 import dev.leasehold.report.status.StoreReport;
 import dev.leasehold.report.verdict.HostAge;
@@ -77,24 +77,25 @@ class StatusProviderTest {
   }
 
   /** Returns the answer as a command has it after its way through the socket. */
-  private FullReport ask(StatusProvider daemon, Detail detail) throws IOException {
+  private StatusDocument ask(StatusProvider daemon, Detail detail) throws IOException {
     return ask(daemon, detail, LeaseQuery.NOTHING);
   }
 
-  private FullReport ask(StatusProvider daemon, Detail detail, LeaseQuery query)
+  private StatusDocument ask(StatusProvider daemon, Detail detail, LeaseQuery query)
       throws IOException {
     String line = new Question(dir.toString(), detail, query).line();
-    FullReport answer = daemon.answer(Question.parse(line).orElseThrow(), () -> {}).orElseThrow();
-    return Json.parse(Json.line(answer), FullReport.class);
+    StatusDocument answer =
+        daemon.answer(Question.parse(line).orElseThrow(), () -> {}).orElseThrow();
+    return Json.parse(Json.line(answer), StatusDocument.class);
   }
 
   /** Asks again if a busy machine has made the storage seem to hang. */
-  private FullReport askUntilRead(StatusProvider daemon, Detail detail) {
+  private StatusDocument askUntilRead(StatusProvider daemon, Detail detail) {
     return askUntilRead(daemon, detail, LeaseQuery.NOTHING);
   }
 
-  private FullReport askUntilRead(StatusProvider daemon, Detail detail, LeaseQuery query) {
-    List<FullReport> answers = new ArrayList<>();
+  private StatusDocument askUntilRead(StatusProvider daemon, Detail detail, LeaseQuery query) {
+    List<StatusDocument> answers = new ArrayList<>();
     Waiting.until(
         "a read",
         TIMEOUT,
@@ -102,7 +103,7 @@ class StatusProviderTest {
     return answers.getLast();
   }
 
-  private static List<String> holders(FullReport answer) {
+  private static List<String> holders(StatusDocument answer) {
     return answer.store().leases().stream()
         .flatMap(
             lease ->
@@ -133,15 +134,15 @@ class StatusProviderTest {
         .isEmpty();
 
     other.freeze(true);
-    String down = "GUESTS DOWN: host kvm2 is dead; the disks of guest web are free since ";
+    String down = "GUESTS DOWN: host kvm2 is down; the disks of guest web are free since ";
     Waiting.until(
         "the death of " + web,
         TIMEOUT,
         () -> firstLine(askUntilRead(daemon, Detail.VERDICT).problems()).startsWith(down));
-    assertThat(firstLine(daemon.current().problems())).startsWith(down);
+    assertThat(firstLine(daemon.pageForUser(0, true).get().problems())).startsWith(down);
     assertThat(askUntilRead(daemon, Detail.VERDICT).problems()).noneMatch(Problem::isDanger);
     LeaseQuery ofWeb = new LeaseQuery(List.of(LeaseName.ofPath("/root/web")), Optional.of("web"));
-    FullReport found = askUntilRead(daemon, Detail.QUERY, ofWeb);
+    StatusDocument found = askUntilRead(daemon, Detail.QUERY, ofWeb);
     assertThat(holders(found)).contains("/srv/web 2 web");
     assertThat(found.store().hosts().getLast())
         .matches(host -> host.isUnresponsive() && host.age().known() == HostAge.Known.SEEN);
@@ -151,7 +152,13 @@ class StatusProviderTest {
     Waiting.until(
         "a first answer to the page that names the guest",
         TIMEOUT,
-        () -> firstLine(here.statusProvider().current().problems()).startsWith(down));
+        () ->
+            firstLine(here.statusProvider().pageForUser(0, true).get().problems())
+                .startsWith(down));
+
+    assertThat(here.statusProvider().pageForUser(0, /* isVisible= */ false).get().problems())
+        .map(Problem::kind)
+        .contains(ProblemKind.LEASES_UNREAD);
   }
 
   @Test
@@ -164,7 +171,7 @@ class StatusProviderTest {
     assertThat(askUntilRead(daemon, Detail.STATUS).guests()).hasSize(3);
 
     createLeaseFiles(201);
-    FullReport status = askUntilRead(daemon, Detail.STATUS);
+    StatusDocument status = askUntilRead(daemon, Detail.STATUS);
     assertThat(status.guests())
         .extracting(Report.Guest::name)
         .containsExactlyInAnyOrder("own", "blocked");
@@ -183,7 +190,7 @@ class StatusProviderTest {
     assertThat(askUntilRead(here.statusProvider(), Detail.STATUS).guests()).hasSize(202);
 
     here.freeze(true);
-    FullReport status = ask(here.statusProvider(), Detail.STATUS);
+    StatusDocument status = ask(here.statusProvider(), Detail.STATUS);
     here.freeze(false);
     assertThat(status.store().hangs()).isTrue();
     assertThat(status.guests()).extracting(Report.Guest::name).containsExactly("own");
@@ -297,14 +304,13 @@ class StatusProviderTest {
   @Test
   void storageThatHangsLeavesWhatIsKnownWithItsAge() throws Exception {
     TestHost here = join(1);
-    StatusProvider daemon =
-        here.statusProvider(Optional.of(here.readsRecordOf("web", "/srv/web")), List.of());
+    StatusProvider daemon = here.statusProvider(Optional.of(here.readsRecordOf("web")));
     var _ = here.guest("db", "/srv/db");
 
     here.freeze(true);
     Instant frozen = Instant.now();
     // The first answer comes before the engine has missed a renewal.
-    FullReport answer = ask(daemon, Detail.STATUS);
+    StatusDocument answer = ask(daemon, Detail.STATUS);
 
     StoreReport store = answer.store();
     assertThat(store.staleness(store.readAt(), Instant.now()).orElseThrow())
@@ -314,23 +320,20 @@ class StatusProviderTest {
     assertThat(store.hosts()).extracting(SeenHost::name).containsExactly("kvm1");
     assertThat(answer.problems()).anyMatch(Problem::needsAttention);
 
-    // A page that is opened only now has read no lease of another host.
     assertThat(daemon.pageForListener())
-        .containsPattern("does not answer; last read at [^\"]*, 1[0-9]{3} s ago")
-        .containsPattern("\"recorded_disks\": ?\\[\"/srv/web\"\\]");
+        .containsPattern("does not answer; last read at [^\"]*, 1[0-9]{3} s ago");
   }
 
   @Test
   void onlyRootGetsTheHostsForActionsAndTheSocketsGroupGetsNoEvents() throws Exception {
     TestHost here = join(1);
-    StatusProvider daemon =
-        here.statusProvider(Optional.of(here.readsRecordOf("web", "/srv/web")), List.of());
+    StatusProvider daemon = here.statusProvider(Optional.of(here.readsRecordOf("web")));
     Waiting.until("an event", TIMEOUT, () -> daemon.pageForListener().contains("lockspace_joined"));
 
-    assertThat(daemon.pageForListener()).contains("\"cluster\":null");
-    assertThat(Json.line(daemon.pageForUser(107).get()))
-        .contains("\"name\":\"web\"", "\"cluster\":null", "\"events\":[]");
-    assertThat(Json.line(daemon.pageForUser(0).get()))
+    assertThat(daemon.pageForListener()).contains("\"cluster\":[]");
+    assertThat(Json.line(daemon.pageForUser(107, true).get()))
+        .contains("\"name\":\"web\"", "\"cluster\":[]", "\"events\":[]");
+    assertThat(Json.line(daemon.pageForUser(0, true).get()))
         .contains("\"awaits_fencing\":true,\"memory_mib\":9,\"used_mib\":1", "lockspace_joined");
   }
 

@@ -3,9 +3,6 @@ package dev.leasehold.daemon.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cluster.HostFacts;
-import dev.leasehold.cluster.HostRecord;
-import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.WatchdogChoice;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.naming.LeaseName;
@@ -36,11 +33,11 @@ import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.engine.resource.CreatePolicy;
 import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.ha.placement.HostLoad;
 import dev.leasehold.lease.HoldMode;
-import dev.leasehold.lease.Member;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
@@ -129,21 +126,22 @@ final class TestHost implements AutoCloseable {
   }
 
   private Report report() {
-    Report.Builder report = new Report.Builder("kvm" + hostId);
+    Report.Builder report = new Report.Builder(manager.config().shownHostName());
+    manager.leases().snapshot().holdersOf(LeaseSnapshot::granted).stream()
+        .map(holder -> holder.label().name())
+        .forEach(report::addActiveGuest);
     obstacle.ifPresent(report::obstacle);
     recorded.forEach(report::addGuest);
     return report.build();
   }
 
   /** Makes this host report a guest of another host, and returns the source of its record. */
-  GuestSource readsRecordOf(String name, String disk) {
+  GuestSource readsRecordOf(String name) {
     UUID uuid = UUID.randomUUID();
     addGuest(name, uuid, Report.Guest.State.UNKNOWN, "kvm2", Report.Guest.Ha.ON);
     return answering(
         GuestSource.class,
         Map.of(
-            "recordedDisks",
-            Map.of(uuid, List.of(disk)),
             "hostLoads",
             List.of(new HostLoad("kvm2", false, false, true, 9, 1, Optional.empty())),
             "guestsReadAt",
@@ -202,36 +200,16 @@ final class TestHost implements AutoCloseable {
 
   /** Its HTTP service, not yet started, in a cluster without host records. */
   HttpService service(ListenAddress address) {
-    return service(address, List.of());
-  }
-
-  /** Its HTTP service, not yet started. */
-  HttpService service(ListenAddress address, List<HostRecord> records) {
-    return new HttpService(address, statusProvider(Optional.empty(), records));
+    return new HttpService(address, statusProvider());
   }
 
   /** Returns a new maker of its status, on a host without HA. */
   StatusProvider statusProvider() {
-    return statusProvider(Optional.empty(), List.of());
+    return statusProvider(Optional.empty());
   }
 
-  StatusProvider statusProvider(Optional<GuestSource> guests, List<HostRecord> records) {
-    return new StatusProvider(
-        new DaemonView(context, leases.resolve(SPACE), "1.2.3"), guests, () -> records);
-  }
-
-  /** The record that this host would publish, or would have published some generations ago. */
-  HostRecord record(HostFacts facts, int generationsAgo) {
-    long generation = manager.lockspaces().all().getFirst().generation() - generationsAgo;
-    return new HostRecord(
-        new Member(hostId, generation),
-        Optional.empty(),
-        "kvm" + hostId,
-        facts,
-        FIRE_TIMEOUT,
-        new ClusterSettings(Map.of()),
-        List.of(),
-        false);
+  StatusProvider statusProvider(Optional<GuestSource> guests) {
+    return new StatusProvider(new DaemonView(context, leases.resolve(SPACE), "1.2.3"), guests);
   }
 
   LeaseManager manager() {

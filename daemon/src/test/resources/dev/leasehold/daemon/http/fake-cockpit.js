@@ -3,11 +3,12 @@
 
 window.commands = [];
 
-// A report grows old only when a test advances this clock.
+// A document grows old only when a test advances this clock.
 window.now = Date.now();
 Date.now = () => window.now;
 
 window.cockpit = {
+  transport: { control: (_, options) => (window.inMenu = options.page_status) },
   dbus: () => ({ proxy: () => Object.assign(new EventTarget(), { Current: "sudo" }) }),
 
   // A command succeeds at once, unless the page follows its output. The test then ends window.followed.
@@ -28,7 +29,8 @@ window.cockpit = {
     return {
       addEventListener: (name, listener) => (listeners[name] = listener),
       close() {},
-      async send() {
+      async send(request) {
+        window.lastRequest = new TextDecoder().decode(request).trim();
         listeners.message(null, await (await fetch("status.json")).arrayBuffer());
         listeners.close(null, {});
       },

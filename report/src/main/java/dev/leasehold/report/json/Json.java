@@ -76,8 +76,10 @@ public final class Json {
   }
 
   private static Number seconds(Duration time) {
-    BigDecimal whole = BigDecimal.valueOf(time.toSeconds());
-    return time.toNanosPart() == 0 ? whole : whole.add(BigDecimal.valueOf(time.toNanosPart(), 9));
+    if (time.toNanosPart() == 0) {
+      return time.toSeconds();
+    }
+    return BigDecimal.valueOf(time.toSeconds()).add(BigDecimal.valueOf(time.toNanosPart(), 9));
   }
 
   /** Returns a value as indented lines, with a final newline. */

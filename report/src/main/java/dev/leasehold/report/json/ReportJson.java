@@ -211,6 +211,9 @@ public final class ReportJson {
             .put("kind", nameOf(problem.kind()))
             .put("severity", nameOf(problem.severity()));
     new TreeMap<>(problem.fields()).forEach((field, value) -> json.put(nameOf(field), value));
+    if (problem.kind().canBeMuted() && (problem.needsAttention() || problem.isMuted())) {
+      json.put("mute_subject", problem.subject());
+    }
     return json.put("words", ProblemText.sentence(problem));
   }
 

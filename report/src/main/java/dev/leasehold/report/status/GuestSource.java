@@ -3,9 +3,7 @@ package dev.leasehold.report.status;
 
 import dev.leasehold.ha.placement.HostLoad;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.UUID;
 
 /** The service that keeps the states of the cluster's guests. No method waits for the storage. */
 public interface GuestSource {
@@ -21,9 +19,6 @@ public interface GuestSource {
 
   /** Returns the history of each guest that has a record. */
   List<GuestHistory> histories();
-
-  /** Returns the disks that each guest writes to, by the UUID in its record. */
-  Map<UUID, List<String>> recordedDisks();
 
   /** Returns the hosts that take part in failover. */
   List<HostLoad> hostLoads();

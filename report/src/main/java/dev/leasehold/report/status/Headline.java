@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.report.ProblemText;
@@ -22,7 +23,7 @@ import java.util.Set;
  * @param line the text, which is safe to print
  * @param isSuccess whether {@code status} exits with 0
  */
-public record Headline(Level level, String line, boolean isSuccess) {
+public record Headline(Level level, @JsonProperty("words") String line, boolean isSuccess) {
   /** These kinds need not be alarms, but a host that has one is not called protected. */
   private static final Set<ProblemKind> LEASES_IN_DOUBT =
       Set.of(ProblemKind.NOT_READY, ProblemKind.RENEWAL_FAILED, ProblemKind.RUN_AT_RISK);
@@ -57,9 +58,6 @@ public record Headline(Level level, String line, boolean isSuccess) {
       return this == UNKNOWN || this == CRITICAL;
     }
   }
-
-  /** The member {@code verdict} of {@code status --json} and of the status page. */
-  public record AsJson(Level level, String words) {}
 
   /**
    * Derives the headline.
@@ -139,10 +137,5 @@ public record Headline(Level level, String line, boolean isSuccess) {
       case UNKNOWN -> Level.UNKNOWN;
       case CRITICAL -> Level.CRITICAL;
     };
-  }
-
-  /** Returns the level and the line. */
-  public AsJson json() {
-    return new AsJson(level, line);
   }
 }

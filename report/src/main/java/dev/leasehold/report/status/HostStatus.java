@@ -16,7 +16,7 @@ import dev.leasehold.report.LossReport;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
-import dev.leasehold.report.status.FullReport.StoppedHolder;
+import dev.leasehold.report.status.StatusDocument.StoppedHolder;
 import dev.leasehold.report.status.StoreReport.Fault;
 import dev.leasehold.report.status.StoreScanner.Head;
 import dev.leasehold.report.status.StoreScanner.Scan;
@@ -26,7 +26,9 @@ import dev.leasehold.report.verdict.ProblemList;
 import dev.leasehold.report.verdict.RecordedGuests;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.report.verdict.StoreLeases;
+import java.time.Duration;
 import java.time.Instant;
+import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -58,26 +60,13 @@ public final class HostStatus {
   }
 
   /** Returns the daemon's guests and problems; empty unless a daemon of Leasehold answers. */
-  public Optional<Report> report() {
+  Optional<Report> report() {
     return recorded.report();
-  }
-
-  /** Returns this moment by the wall clock. */
-  public Instant now() {
-    return now;
   }
 
   /** Returns what is known of the lease store. */
   public StoreReport store() {
     return store;
-  }
-
-  /**
-   * Returns how many leases are missing in {@link #store}, because a scan keeps only a limited
-   * number.
-   */
-  public int leftOut() {
-    return scan.leftOut();
   }
 
   /** Returns the names of all leases in the store. */
@@ -130,9 +119,11 @@ public final class HostStatus {
     return now.minusNanos(bootNanos - atBootNanos);
   }
 
-  private FullReport.DaemonState daemon() {
+  private StatusDocument.DaemonState daemon() {
     Optional<DaemonReport> facts = host.facts();
-    return new FullReport.DaemonState(
+    String answering = store.here().isPresent() ? "joined" : "not_joined";
+    return new StatusDocument.DaemonState(
+        facts.isPresent() ? answering : host.whyMute().isPresent() ? "mute" : "absent",
         host.whyMute(),
         facts.map(DaemonReport::watchdog),
         facts.map(DaemonReport::lockspaces).orElse(List.of()),
@@ -152,10 +143,6 @@ public final class HostStatus {
   }
 
   /** Returns the guests that were stopped here, and that nobody has started since. */
-  public List<FullReport.Loss> missing() {
-    return missing(_ -> false).stream().map(this::withOutcomes).toList();
-  }
-
   private List<LossReport> missing(Predicate<String> isLeftOut) {
     // A host that has lost its leases cannot read other hosts' leases, so it awaits no full scan.
     boolean isKnown = isComplete() || HostStanding.openLoss(host.judgedLosses()).isPresent();
@@ -170,7 +157,7 @@ public final class HostStatus {
         now);
   }
 
-  private FullReport.Loss withOutcomes(LossReport loss) {
+  private StatusDocument.Loss withOutcomes(LossReport loss) {
     List<StoppedHolder> holders =
         loss.holders().stream()
             .map(
@@ -178,7 +165,7 @@ public final class HostStatus {
                     new StoppedHolder(
                         it.process().pid(), it.label(), host.outcomes().of(it), it.ended()))
             .toList();
-    return new FullReport.Loss(
+    return new StatusDocument.Loss(
         loss.path(), loss.at(), loss.why(), loss.over().isPresent(), holders);
   }
 
@@ -262,7 +249,7 @@ public final class HostStatus {
    * @return empty if the store has neither a fault nor the result of its search, because the
    *     command would take the missing leases for free ones
    */
-  Optional<FullReport> answer(
+  Optional<StatusDocument> answer(
       Detail detail, Optional<List<LeaseLine>> found, Optional<GuestSource> guests) {
     StoreReport shown = shown(detail);
     if (detail == Detail.QUERY && shown.fault().isEmpty()) {
@@ -271,28 +258,51 @@ public final class HostStatus {
       }
       shown = shown.with(found.get());
     }
+    return Optional.of(document(detail, shown, guests, Optional.empty()));
+  }
+
+  /** Returns the answer to the page, which has no leases. */
+  public StatusDocument forPage(Optional<GuestSource> guests, StatusDocument.PagePart page) {
+    return document(Detail.HOSTS, store.withOnly(List.of()), guests, Optional.of(page));
+  }
+
+  private StatusDocument document(
+      Detail detail,
+      StoreReport shown,
+      Optional<GuestSource> guests,
+      Optional<StatusDocument.PagePart> page) {
     List<Problem> problems = problems();
     Optional<Report> listed = report().map(it -> detail == Detail.STATUS ? shortened(it) : it);
-    return Optional.of(
-        new FullReport(
-            daemon(),
-            listed,
-            usage(),
-            headline(problems),
-            problems,
-            shown,
-            host.losses().stream().map(this::withOutcomes).toList(),
-            host.holders().stream()
-                .map(HolderSnapshot::label)
-                .filter(HolderLabel::guest)
-                .map(HolderLabel::name)
-                .collect(Collectors.toSet()),
-            guests.flatMap(GuestSource::guestsReadAt).map(this::wallTime),
-            guests
-                .filter(_ -> detail == Detail.GUESTS)
-                .map(GuestSource::histories)
-                .orElse(List.of()),
-            guestsIn(report()).size() - guestsIn(listed).size()));
+    Optional<Instant> guestsReadAt = guests.flatMap(GuestSource::guestsReadAt).map(this::wallTime);
+    return new StatusDocument(
+        StatusDocument.VERSION,
+        now,
+        Duration.ofSeconds(ZoneId.systemDefault().getRules().getOffset(now).getTotalSeconds()),
+        headline(problems),
+        Incidents.of(problems, report()),
+        problems,
+        shown.staleness(guestsReadAt.or(shown::readAt), now),
+        listed,
+        daemon(),
+        shown.address().path(),
+        shown.here(),
+        shown.lockspace(),
+        HostRow.of(shown, now),
+        shown.leaseCount(),
+        LeaseRow.of(shown.leases(), shown.hosts()),
+        shown.fault(),
+        shown.readAt(),
+        usage(),
+        host.losses().stream().map(this::withOutcomes).toList(),
+        host.holders().stream()
+            .map(HolderSnapshot::label)
+            .filter(HolderLabel::guest)
+            .map(HolderLabel::name)
+            .collect(Collectors.toSet()),
+        guestsReadAt,
+        guests.filter(_ -> detail == Detail.GUESTS).map(GuestSource::histories).orElse(List.of()),
+        guestsIn(report()).size() - guestsIn(listed).size(),
+        page);
   }
 
   private StoreReport shown(Detail detail) {

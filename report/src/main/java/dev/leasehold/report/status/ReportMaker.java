@@ -72,25 +72,24 @@ public final class ReportMaker {
   /**
    * Returns the present status for the page, and starts the reads for the page's next refresh.
    *
-   * @param bearsReads whether the storage is fast enough to have the leases read
+   * @param readsLeases whether leases may be read
    */
-  public HostStatus current(HostKnowledge host, boolean bearsReads) {
+  public HostStatus current(HostKnowledge host, boolean readsLeases) {
     long now = clock.bootNanos();
     if (!isPageDue(now) || !host.mayRead()) {
       return new HostStatus(host, scanner, mode, clock);
     }
     readHosts(host, now);
-    if (bearsReads) {
-      scanner.wantLeases(LEASES_PER_REFRESH);
-    }
     HostStatus known = new HostStatus(host, scanner, mode, clock);
-    if (known.isComplete() || !bearsReads) {
+    // The page shows no leases, but its verdict depends on them if guests may be down.
+    if (!readsLeases || !known.mayGuestsBeDown()) {
       return known;
     }
-    // Without the leases, the first answer would call a host healthy whose status says GUESTS DOWN.
-    if (known.mayGuestsBeDown()) {
-      scanner.wantAllLeases(now);
+    if (known.isComplete()) {
+      scanner.wantLeases(LEASES_PER_REFRESH);
+      return known;
     }
+    scanner.wantAllLeases(now);
     awaitBriefly(now);
     return new HostStatus(host, scanner, mode, clock);
   }
@@ -124,7 +123,7 @@ public final class ReportMaker {
    * @return empty if a search of the leases has not come to its end
    * @throws IOException if the command has gone
    */
-  public Optional<FullReport> answer(
+  public Optional<StatusDocument> answer(
       StatusSocket.Question question,
       HostKnowledge host,
       Supplier<HostKnowledge> later,

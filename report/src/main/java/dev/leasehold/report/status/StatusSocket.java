@@ -11,10 +11,10 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The client's side of the socket at which a daemon serves its {@link FullReport}. The client sends
- * one line with a {@link Detail}, the path of a store, and a {@link LeaseQuery}. The daemon sends
- * spaces while it reads the storage, and then one line of JSON, or nothing if it does not use that
- * store.
+ * The client's side of the socket at which a daemon serves its {@link StatusDocument}. The client
+ * sends one line with a {@link Detail}, the path of a store, and a {@link LeaseQuery}. The daemon
+ * sends spaces while it reads the storage, and then one line of JSON, or nothing if it does not use
+ * that store.
  */
 public final class StatusSocket {
   /** The socket's file name, which is no longer than "sanlock.sock", and so fits beside it. */
@@ -24,16 +24,19 @@ public final class StatusSocket {
   private static final String SEPARATOR = "\0";
 
   /**
-   * Changes whenever the records of the {@link FullReport} do. A daemon of another format answers
-   * nothing, and the command then makes the report itself.
+   * Changes whenever the records of the {@link StatusDocument} do. A daemon of another format
+   * answers nothing, and the command then makes the report itself.
    */
-  private static final String FORMAT = "5";
+  private static final String FORMAT = "6";
 
   /** The line with which root asks for a test notification, instead of a {@link Question}. */
   public static final String TEST_NOTIFICATION = "test-notify\n";
 
   /** The line with which the page in Cockpit asks for what it shows. */
   public static final String PAGE = "page\n";
+
+  /** Like {@link #PAGE}, from a hidden page, for which the daemon reads no lease. */
+  public static final String HIDDEN_PAGE = "hidden-page\n";
 
   /** This exceeds the time for two runs of {@code notify_command}. */
   private static final Duration TEST_LIMIT = Duration.ofMinutes(3);
@@ -105,7 +108,8 @@ public final class StatusSocket {
    *     daemon is sanlock's, has another format, does not use that store, is busy or hangs, or if
    *     this user may not ask it. The caller then learns more at the sanlock socket
    */
-  public static Optional<FullReport> ask(Path sanlockSocket, Question question, Duration limit) {
+  public static Optional<StatusDocument> ask(
+      Path sanlockSocket, Question question, Duration limit) {
     Path socket = beside(sanlockSocket);
     if (!Files.isWritable(socket)) {
       return Optional.empty();
@@ -114,7 +118,7 @@ public final class StatusSocket {
       String answer = ReportSocket.exchange(socket, question.line(), limit);
       return answer.isBlank()
           ? Optional.empty()
-          : Optional.of(Json.parse(answer, FullReport.class));
+          : Optional.of(Json.parse(answer, StatusDocument.class));
 
     } catch (IOException e) {
       return Optional.empty();

@@ -81,6 +81,11 @@ public record StoreReport(
         && guests.stream().anyMatch(guest -> guest.state() != Report.Guest.State.ACTIVE);
   }
 
+  /** Whether this host's daemon renews a record now. */
+  public boolean isHere(SeenHost seen) {
+    return here.filter(it -> it.member().equals(seen.member())).isPresent();
+  }
+
   /** Whether the storage does not answer. */
   public boolean hangs() {
     return fault.filter(Fault::hangs).isPresent();

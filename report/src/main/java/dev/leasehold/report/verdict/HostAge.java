@@ -149,7 +149,7 @@ public record HostAge(Heartbeat heartbeat, Known known, Instant lastHeartbeat) {
       return "is confirmed as fenced; " + free;
     }
     if (isDead()) {
-      return "is dead; " + free(free, now);
+      return "is down; " + free(free, now);
     }
     return (known == Known.AT_LEAST
             ? "has been unresponsive for at least " + age() + " s"

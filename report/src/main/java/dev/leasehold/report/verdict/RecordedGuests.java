@@ -108,7 +108,7 @@ public record RecordedGuests(Optional<Report> report) {
         problems(ProblemKind.GUEST_DOWN).map(Problem::subject).collect(Collectors.toSet());
     List<Guest> unreported = all.stream().filter(guest -> !down.contains(guest.name())).toList();
     String former = isBack ? "back, but its former host id " + host.hostId() + " is " : "";
-    String state = "is " + former + host.stateLabel();
+    String state = "is " + former + host.stateText();
     List<Problem> found = new ArrayList<>();
     HolderNames failingOver = names(unreported, State.FAILING_OVER);
     if (host.age().isLost() && !failingOver.isEmpty()) {

@@ -24,12 +24,9 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
-import dev.leasehold.report.json.Json;
 import dev.leasehold.report.verdict.HostAge.Known;
-import java.math.BigInteger;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -62,10 +59,6 @@ public record SeenHost(
     Liveness liveness,
     HostAge age,
     Optional<String> fault) {
-
-  /** All values of {@link #stateText}, in the order in which a summary names them. */
-  public static final List<String> STATE_TEXTS =
-      List.of("alive", "unknown", "silent", "dead", "damaged", "left");
 
   /**
    * Describes a host from a direct read of the lockspace.
@@ -284,20 +277,15 @@ public record SeenHost(
     return fault.isPresent();
   }
 
-  /** Returns the host's state as JSON and metrics have it. */
+  /** Returns the one word for the host's state that tables, messages, JSON and the page use. */
   public String stateText() {
     return switch (liveness) {
       case ALIVE, LATE -> "alive";
       case UNKNOWN -> isDamaged() ? "damaged" : "unknown";
-      case UNRESPONSIVE -> "silent";
-      case DEAD, FENCED -> "dead";
+      case UNRESPONSIVE -> "unresponsive";
+      case DEAD, FENCED -> "down";
       case LEFT, REPLACED -> "left";
     };
-  }
-
-  /** Returns the host's state as a table shows it. */
-  public String stateLabel() {
-    return stateText().equals("silent") ? "unresponsive" : stateText();
   }
 
   /** Whether the host is unresponsive or dead. */
@@ -390,11 +378,9 @@ public record SeenHost(
 
   /** Describes a former record from {@link #byHost}, for the row of its host. */
   public String asFormer(Instant now) {
-    return "its former host id "
-        + hostId
-        + (isUnresponsive()
-            ? " is unresponsive; " + age.free("its disks are free", now)
-            : " has not been seen to renew yet");
+    return isUnresponsive()
+        ? age.free("the disks that it had before it rejoined are free", now)
+        : "an earlier lease of this host has not been seen to renew yet";
   }
 
   /**
@@ -482,42 +468,5 @@ public record SeenHost(
    */
   public SeenHost asUnresponsive() {
     return isUnresponsive() || liveness == Liveness.LEFT ? this : with(Liveness.UNRESPONSIVE, age);
-  }
-
-  /** A host as {@code --json} and the status page have it. */
-  public record AsJson(
-      long hostId,
-      String name,
-      String rawName,
-      String state,
-      Optional<Long> renewedSecondsAgo,
-      Optional<Long> seenSecondsAgo,
-      long silentSeconds,
-      Optional<Instant> freeAt,
-      BigInteger generation,
-      BigInteger timestamp,
-      int ioTimeout) {}
-
-  /** Returns the documented form of this host, under this name. */
-  public AsJson json(String name) {
-    boolean isWatched = age.known() != Known.EXACTLY && liveness != Liveness.ALIVE;
-    boolean isByTime = isUnresponsive() && age.deadAfter() != HostAge.NEVER;
-    return new AsJson(
-        hostId,
-        name,
-        signed,
-        stateText(),
-        seconds(Known.EXACTLY),
-        seconds(Known.SEEN),
-        isWatched ? age.age() : 0,
-        isByTime ? Optional.of(age.deadAt().truncatedTo(ChronoUnit.SECONDS)) : Optional.empty(),
-        Json.unsigned(generation),
-        Json.unsigned(timestamp),
-        ioTimeout);
-  }
-
-  private Optional<Long> seconds(Known how) {
-    return Optional.of(age.age())
-        .filter(_ -> age.known() == how && liveness != Liveness.LEFT && !isDamaged());
   }
 }

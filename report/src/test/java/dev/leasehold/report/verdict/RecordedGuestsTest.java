@@ -99,7 +99,7 @@ class RecordedGuestsTest {
     assertThat(status(kvm1(Liveness.DEAD, 200), "moved")).isEmpty();
     guest("web", State.FAILING_OVER, "kvm1", "");
     assertThat(status(kvm1(Liveness.DEAD, 200), "moved", "web"))
-        .isEqualTo("GUESTS DOWN: host kvm1 is dead; guest web is failing over\n");
+        .isEqualTo("GUESTS DOWN: host kvm1 is down; guest web is failing over\n");
   }
 
   @Test
@@ -112,7 +112,7 @@ class RecordedGuestsTest {
             3, "kvm1", 1, 5, 10, Liveness.ALIVE, kvm1(Liveness.ALIVE, 3).age(), Optional.empty());
     List<SeenHost> hosts = List.of(kvm1(Liveness.DEAD, 200), back);
     assertThat(lines(hosts.getFirst().gone(held, hosts, recorded(), NOW)))
-        .startsWith("GUESTS DOWN: host kvm1 is back, but its former host id 1 is dead")
+        .startsWith("GUESTS DOWN: host kvm1 is back, but its former host id 1 is down")
         .endsWith("if no other machine of that name runs: leasehold fenced 1\n");
     assertThat(recorded().ofGoneHosts(() -> hosts)).isEmpty();
   }
@@ -121,7 +121,7 @@ class RecordedGuestsTest {
   void theLeasesGiveTheAdviceForAGuestWithoutAState() {
     guest("moved", State.RUNNING, "kvm2", "");
     assertThat(status(kvm1(Liveness.DEAD, 200), "moved", "plain"))
-        .startsWith("GUESTS DOWN: host kvm1 is dead; the disks of guest plain are free since ")
+        .startsWith("GUESTS DOWN: host kvm1 is down; the disks of guest plain are free since ")
         .endsWith("then start it on another host\n");
   }
 
@@ -143,7 +143,7 @@ class RecordedGuestsTest {
     guest("web", State.WAITING_FOR_FENCING, "kvm1", "");
     assertThat(status(kvm1(Liveness.DEAD, 200), "web"))
         .isEqualTo(
-            "GUESTS DOWN: host kvm1 is dead and has no watchdog; guest web waits for fencing; if"
+            "GUESTS DOWN: host kvm1 is down and has no watchdog; guest web waits for fencing; if"
                 + " you know that it is off: leasehold fenced kvm1\n");
   }
 
@@ -155,7 +155,7 @@ class RecordedGuestsTest {
         .startsWith("host kvm1 is unresponsive; guest web is not failing over");
     recorded().ofGoneHosts(() -> List.of(kvm1(Liveness.DEAD, 200))).forEach(report::addProblem);
     String once =
-        "GUESTS DOWN: host kvm1 is dead; guest web is not failing over; \"leasehold why GUEST\""
+        "GUESTS DOWN: host kvm1 is down; guest web is not failing over; \"leasehold why GUEST\""
             + " says what to do\n";
     assertThat(lines(List.of())).isEqualTo(once);
     assertThat(status(kvm1(Liveness.DEAD, 200), "web")).isEqualTo(once);

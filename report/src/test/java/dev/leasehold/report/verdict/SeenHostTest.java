@@ -63,8 +63,8 @@ class SeenHostTest {
   void anOutageNamesNoTimeForTheDisksOfASilentHostAndRevivesNoDeadOne() {
     SeenHost silent = host(2, "kvm2", Liveness.UNRESPONSIVE, 70).inOutage();
     assertThat(silent.stateText()).isEqualTo("unknown");
-    assertThat(silent.json("kvm2").freeAt()).isEmpty();
-    assertThat(host(2, "kvm2", Liveness.DEAD, 200).inOutage().stateText()).isEqualTo("dead");
+    assertThat(silent.free(Instant.EPOCH)).isEmpty();
+    assertThat(host(2, "kvm2", Liveness.DEAD, 200).inOutage().stateText()).isEqualTo("down");
   }
 
   /** The present promise ends in 20 s, and the tolerance in 15 minutes. */
@@ -96,7 +96,7 @@ class SeenHostTest {
                 "kvm1", watchdog, List.of(space), "", store.lockspacePath(), report.build()),
             HostPorts.clock());
 
-    assertThat(own.stateLabel()).isEqualTo("alive");
+    assertThat(own.stateText()).isEqualTo("alive");
     assertThat(own.free(NOW)).isEmpty();
     assertThat(own.age().lostAfter()).isBetween(500L, 1000L);
   }

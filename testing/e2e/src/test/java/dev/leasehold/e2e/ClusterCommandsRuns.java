@@ -7,8 +7,8 @@ import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.report.OutageText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.status.Detail;
-import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.LeaseQuery;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.status.StatusSocket;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
@@ -55,7 +55,7 @@ class ClusterCommandsRuns {
     StatusSocket.Question question =
         new StatusSocket.Question(machine.leases().toString(), Detail.GUESTS, LeaseQuery.NOTHING);
     return StatusSocket.ask(socket, question, Cli.TIMEOUT)
-        .flatMap(FullReport::report)
+        .flatMap(StatusDocument::report)
         .orElseThrow();
   }
 

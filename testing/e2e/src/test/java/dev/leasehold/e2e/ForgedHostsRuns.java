@@ -95,7 +95,7 @@ class ForgedHostsRuns {
   private static void awaitHosts(Cli daemon, StatusOutputs outlets, String states)
       throws Exception {
     Pattern many = Pattern.compile("leasehold_hosts\\{.*state=\"(" + states + ")\"} \\d{4}");
-    daemon.await("the page", () -> outlets.served("status.json").contains("hosts_left_out"));
+    daemon.await("the page", () -> outlets.served("status.json").contains("lease_count"));
     daemon.await(
         "the forged hosts in the metrics", () -> many.matcher(outlets.served("metrics")).find());
     assertUnharmed(daemon);

@@ -96,7 +96,7 @@ class FullStorageTest {
   }
 
   private static long secondsUnrenewed(String json) {
-    Matcher age = Pattern.compile("\"renewed_seconds_ago\": ?([0-9]+)").matcher(json);
+    Matcher age = Pattern.compile("\"unrenewed\": ?([0-9]+)").matcher(json);
     return age.find() ? Long.parseLong(age.group(1)) : 0;
   }
 

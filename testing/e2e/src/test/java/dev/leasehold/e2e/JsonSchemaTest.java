@@ -37,9 +37,9 @@ class JsonSchemaTest {
       assertThat(host.start("web1", host.process(), disk)).isEmpty();
       String dir = " --lease-dir " + box.leases();
       // Only a report of the daemon says when the daemon has read the storage.
-      assertThat(check(box, "\"read_at\": \"", "status --no-wait" + dir)).contains("guest web1");
+      assertThat(check(box, "\"read_at\": \"", "status --no-wait" + dir)).contains("web1");
       for (Sandbox machine : List.of(box, box.otherMachine("two"))) {
-        check(machine, "guest web1", "status --no-wait" + dir);
+        check(machine, "web1", "status --no-wait" + dir);
         check(machine, "guest web1", "why --no-wait " + disk + dir);
         check(machine, "guest web1", "why --no-wait web1" + dir);
       }

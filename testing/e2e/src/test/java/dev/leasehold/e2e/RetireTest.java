@@ -26,7 +26,7 @@ class RetireTest {
           .contains("host two is alive");
 
       daemon.signal("KILL");
-      box.pollUntil(out -> out.matches("(?s).*\n[0-9]+ +(unresponsive|dead) .*"), status);
+      box.pollUntil(out -> out.matches("(?s).*\n[0-9]+ +(unresponsive|down) .*"), status);
       assertThat(box.start("retire", "two", "--yes", "--lease-dir", dir).expect(0).out())
           .contains("the leases of two are free", "Host two is retired");
       assertThat(box.pollUntil(out -> out.contains("cluster of one since"), status))

@@ -73,7 +73,8 @@ class SelfRestartRuns {
     }
 
     String status() throws Exception {
-      Cli status = machine.startWith(file, "status", "--lease-dir", machine.leases().toString());
+      Cli status =
+          machine.startWith(file, "status", "--all", "--lease-dir", machine.leases().toString());
       int _ = status.code();
       return status.out();
     }

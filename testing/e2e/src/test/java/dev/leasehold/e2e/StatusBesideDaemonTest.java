@@ -46,7 +46,7 @@ class StatusBesideDaemonTest {
   }
 
   private static Map<String, Object> here(Map<String, Object> status) {
-    return object(list(object(status.get("daemon")).get("lockspaces")).getFirst());
+    return object(status.get("here"));
   }
 
   /** The JSON of the first look that finds what is waited for. */
@@ -102,7 +102,7 @@ class StatusBesideDaemonTest {
           .containsPattern("\n9 +alive +[0-9]+ s ago +2 s +\\S+\n");
 
       there.signal("STOP");
-      until(box, all -> "silent".equals(host(all, 9).get("state")), hosts);
+      until(box, all -> "unresponsive".equals(host(all, 9).get("state")), hosts);
       String[] why = {"why", "--no-wait", "--lease-dir", dir, "a.img"};
       assertThat(box.pollUntil(out -> out.contains("the host is unresponsive"), why))
           .containsPattern(
@@ -133,9 +133,7 @@ class StatusBesideDaemonTest {
       Map<String, Object> well =
           until(box, all -> isJoined(all) && list(all.get("leases")).size() == 1, status);
       assertThat(here(well))
-          .containsEntry("here", true)
           .containsEntry("health", "well")
-          .containsEntry("at_risk", false)
           .containsEntry("host_id", 5L)
           .containsEntry("io_timeout", 8L);
       assertThat(well).containsEntry("fault", null);
@@ -148,14 +146,12 @@ class StatusBesideDaemonTest {
       }
       Map<String, Object> risk =
           until(box, all -> isJoined(all) && "at_risk".equals(here(all).get("health")), status);
-      assertThat(here(risk)).containsEntry("at_risk", true);
-      assertThat((Long) here(risk).get("renewed_seconds_ago")).isBetween(32L, 64L);
-      assertThat((Long) here(risk).get("lost_in_seconds")).isBetween(0L, 32L);
-      assertThat((String) risk.get("fault")).contains("was cut off");
+      assertThat((Long) here(risk).get("unrenewed")).isBetween(32L, 64L);
+      assertThat((String) object(risk.get("fault")).get("message")).contains("was cut off");
       Map<String, Object> lease = object(list(risk.get("leases")).getFirst());
-      assertThat(object(list(lease.get("holders")).getFirst()))
-          .containsEntry("host_id", 5L)
-          .containsEntry("pid", holder.pid());
+      Map<String, Object> holding = object(list(lease.get("holders")).getFirst());
+      assertThat(holding).containsEntry("host_id", 5L);
+      assertThat(object(holding.get("note"))).containsEntry("pid", holder.pid());
       assertThat(box.pollUntil(out -> out.contains("this host"), text))
           .containsPattern(
               "^(AT RISK: no renewal has succeeded for [0-9]+ s; process "
@@ -183,17 +179,13 @@ class StatusBesideDaemonTest {
           .containsPattern("\n5 +(alive|unresponsive) +[0-9]+ s ago ");
       Cli mute = box.start("status", "--no-wait", "--json", "--lease-dir", dir).expect(1);
       assertThat(object(json(mute).get("daemon"))).containsEntry("state", "mute");
-      assertThat(object(json(mute).get("watchdog"))).containsEntry("protects", null);
 
       daemon.signal("KILL");
       daemon.code();
       Cli absent = box.start("status", "--no-wait", "--json", "--lease-dir", dir).expect(0);
       assertThat(object(json(absent).get("daemon")))
           .containsEntry("state", "absent")
-          .containsEntry("words", "none answers at " + socket);
-      assertThat(object(json(absent).get("watchdog")))
-          .containsEntry("configured", false)
-          .containsEntry("protects", false);
+          .containsEntry("watchdog", null);
     }
   }
 }

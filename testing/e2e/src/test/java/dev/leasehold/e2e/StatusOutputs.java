@@ -94,9 +94,7 @@ record StatusOutputs(Sandbox box, String leases, Path configuration, Path page) 
 
   /** The first line of the page. */
   String verdict() throws IOException {
-    Map<?, ?> verdict = (Map<?, ?>) status().get("verdict");
-    Object remedy = verdict.get("remedy");
-    return verdict.get("words") + (remedy == null ? "" : "; " + remedy);
+    return (String) ((Map<?, ?>) status().get("verdict")).get("words");
   }
 
   /** What the page is made of. */

@@ -196,19 +196,19 @@ class StatusOutputsTest {
       Processes.killWithGuard(daemon.pid());
       guest.destroyForcibly();
       all.awaitPage(() -> !state(all.status()).equals("alive"));
-      assertThat(all.ask("status --no-wait --json", "\"silent\"").out()).contains("kvm1");
+      assertThat(all.ask("status --no-wait --json", "\"unresponsive\"").out()).contains("kvm1");
       assertThat(all.ask("why web1 --no-wait", "unresponsive").expect(1).out())
           .containsPattern("is unresponsive since " + CLOCK + "; its disks are free at " + CLOCK)
           .endsWith("; if you know that it is off: leasehold fenced kvm1\n");
 
-      String dead = "host kvm1 is dead; the disks of guest web1 are free since ";
+      String dead = "host kvm1 is down; the disks of guest web1 are free since ";
       assertThat(all.assertAllShow(dead, 2, true))
           .startsWith("GUESTS DOWN: " + dead)
           .endsWith(
               "; make sure that host kvm1 is off (without a watchdog its guests may still run),"
                   + " then start it on another host");
-      assertThat(all.ask("why web1", "dead").expect(1).out())
-          .containsPattern("the host is dead; its disks are free since " + CLOCK)
+      assertThat(all.ask("why web1", "down").expect(1).out())
+          .containsPattern("the host is down; its disks are free since " + CLOCK)
           .endsWith(" may still run), then start it on a host where it is defined\n");
       assertThat(all.served("metrics")).contains("leasehold_host_missing{host=\"kvm1\",");
 
@@ -225,7 +225,7 @@ class StatusOutputsTest {
       assertThat(all.ask("status --no-wait", back).out().lines())
           .filteredOn(line -> line.matches("kvm1 +[a-z]+ .*"))
           .singleElement()
-          .satisfies(row -> assertThat(row).doesNotContain("dead"));
+          .satisfies(row -> assertThat(row).doesNotContain("down"));
       all.ask("events", "host kvm1 is back");
       // The host that has returned has one row on its own page, too, and the same verdict.
       assertThat(returned.assertAllShow(back, 2, true)).startsWith("GUESTS DOWN: ");
@@ -255,15 +255,12 @@ class StatusOutputsTest {
   }
 
   private static Stream<Map<?, ?>> hosts(Map<?, ?> status) {
-    return ((List<?>) status.get("lockspaces"))
-        .stream()
-            .flatMap(space -> ((List<?>) ((Map<?, ?>) space).get("hosts")).stream())
-            .map(host -> (Map<?, ?>) host);
+    return ((List<?>) status.get("hosts")).stream().map(host -> (Map<?, ?>) host);
   }
 
   private static void isUnresponsiveInTime(Map<?, ?> host) {
     long longest = Timing.maxPause(Sandbox.IO_TIMEOUT).toSeconds();
-    if (host.get("state").equals("silent")) {
+    if (host.get("state").equals("unresponsive")) {
       assertThat((Long) host.get("silent_seconds")).isGreaterThan(longest);
     }
   }
@@ -286,14 +283,8 @@ class StatusOutputsTest {
       Waiting.until("its start elsewhere", Cli.TIMEOUT, () -> starts(two, again, disk));
       all.ask("status --no-wait", "protected").expect(0);
       // It looks at the leases only when somebody asks, and advises no start before.
-      assertThat(all.status().get("stopped")).isEqualTo(List.of());
+      assertThat(all.served("status.json")).doesNotContain("\"kind\":\"guests_stopped\"");
       assertThat(all.assertAllShow("protected", 0, true)).isEqualTo("protected");
-      all.awaitPage(() -> !all.status().get("leases_of_others").equals(List.of()));
-      Map<?, ?> status = all.status();
-      assertThat(status.get("stopped")).isEqualTo(List.of());
-      Map<?, ?> lease = (Map<?, ?>) ((List<?>) status.get("leases_of_others")).getFirst();
-      assertThat(lease.get("name")).isEqualTo("guest web1");
-      assertThat(lease.get("host")).isEqualTo("kvm2");
       all.ask("why web1", "guest web1 runs on host kvm2 (host id 2) since ").expect(0);
 
       // Given back by its owner; then a third host writes the lease for it.
@@ -306,7 +297,6 @@ class StatusOutputsTest {
       all.ask("why --in-use " + disk, "disk " + disk + " is free").expect(1);
       all.ask("why --in-use web1", "guest web1 can start").expect(1);
       all.ask("status --all --no-wait", "of these free: 1").expect(0);
-      all.awaitPage(() -> all.status().get("leases_of_others").equals(List.of()));
       assertThat(one.start("web1", one.process(), disk)).isEmpty();
     }
   }

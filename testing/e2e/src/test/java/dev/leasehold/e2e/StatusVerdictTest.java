@@ -68,7 +68,7 @@ class StatusVerdictTest {
       Cli json = box.start(status(box, "--json", "--no-wait")).expect(1);
       Map<?, ?> verdict = (Map<?, ?>) ((Map<?, ?>) JsonReader.read(json.out())).get("verdict");
       assertThat(verdict.get("level")).isEqualTo("critical");
-      assertThat((String) verdict.get("remedy")).endsWith("systemctl start leasehold");
+      assertThat((String) verdict.get("words")).endsWith("systemctl start leasehold");
 
       Cli check = box.start("check", "--config", "" + host.configuration()).expect(78);
       assertThat(check.out())

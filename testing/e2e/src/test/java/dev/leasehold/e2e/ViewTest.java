@@ -91,50 +91,32 @@ class ViewTest {
           .containsPattern(b + " \\(shared\\) +sh\\b")
           .doesNotContain("c.img", "sectors", "PID");
 
-      // It says so of two hosts, and again of the hosts of three holders.
-      Map<String, Object> seen = json(alive(5, box, "status", "--json", "--lease-dir", dir));
-      assertThat(seen.keySet())
-          .containsExactly(
-              "verdict",
-              "problems",
-              "lease_dir",
-              "lockspace",
-              "lockspace_exists",
-              "watchdog",
-              "daemon",
-              "hosts",
-              "leases",
-              "report",
-              "loss",
-              "fault",
-              "read_at");
-      assertThat(list(seen.get("hosts")))
+      Pattern alive = Pattern.compile("\"state\": \"alive\"");
+      String document =
+          box.pollUntil(
+              out -> alive.matcher(out).results().count() == 2,
+              "status",
+              "--json",
+              "--lease-dir",
+              dir);
+      DocumentedJson.check("status", document);
+      Map<?, ?> seen = (Map<?, ?>) JsonReader.read(document);
+      List<Map<String, Object>> hosts =
+          list(seen.get("hosts")).stream().filter(it -> it.get("listed").equals(true)).toList();
+      assertThat(hosts)
           .extracting(host -> host.get("host_id"), host -> host.get("state"))
           .containsExactly(
               org.assertj.core.groups.Tuple.tuple(1L, "alive"),
               org.assertj.core.groups.Tuple.tuple(2L, "alive"));
-      assertThat(list(seen.get("hosts")))
+      assertThat(hosts)
           .allMatch(host -> host.get("name").equals(HOST))
           .extracting(host -> host.get("raw_name").toString())
           .doesNotHaveDuplicates()
           .allMatch(name -> name.startsWith(HOST + "."));
-      assertThat(list(seen.get("hosts")).getFirst().keySet())
-          .containsExactly(
-              "host_id",
-              "name",
-              "raw_name",
-              "state",
-              "renewed_seconds_ago",
-              "seen_seconds_ago",
-              "silent_seconds",
-              "free_at",
-              "generation",
-              "timestamp",
-              "io_timeout",
-              "run",
-              "fault");
       assertThat(list(seen.get("leases")))
-          .extracting(lease -> lease.get("disk"), lease -> lease.get("state"))
+          .extracting(
+              lease -> lease.get("disk"),
+              lease -> list(lease.get("holders")).getFirst().get("mode"))
           .containsExactly(
               org.assertj.core.groups.Tuple.tuple(a.toString(), "exclusive"),
               org.assertj.core.groups.Tuple.tuple(b.toString(), "shared"));
@@ -226,7 +208,7 @@ class ViewTest {
                   + "; if you know that it is off: leasehold fenced ");
       Cli watched = statusInAlarm(other);
       assertThat(list(((Map<?, ?>) JsonReader.read(watched.out())).get("hosts")).getFirst())
-          .containsEntry("state", "silent")
+          .containsEntry("state", "unresponsive")
           .containsEntry("renewed_seconds_ago", null);
     }
   }

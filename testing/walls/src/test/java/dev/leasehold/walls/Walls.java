@@ -280,7 +280,7 @@ final class Walls {
           "HistoryPublisher",
           "EventsCommand",
           "WhyCommand",
-          "ViewJson");
+          "WhyJson");
 
   static final ArchRule NO_DECISION_READS_THE_HISTORY =
       noClasses()

@@ -243,8 +243,7 @@ class HighAvailabilityTest {
     awaitStatus(
         "b",
         "an outage that outlasts the leases",
-        status ->
-            status.at("/daemon/lockspaces/0/renewed_seconds_ago").asInt() > BEYOND_RESET_SECONDS);
+        status -> status.at("/here/unrenewed").asInt() > BEYOND_RESET_SECONDS);
     assertThat(records("b")).as("the records while the storage hangs").isEqualTo(records);
     lab.fault("ok", LibvirtLab.IMAGES, "a", "b");
     lab.fault("ok", LibvirtLab.LEASES, "a", "b");

@@ -136,7 +136,7 @@ class SameDataLabTest {
     eventually(
         "the disks are free",
         OrdinaryDay.LONG,
-        () -> lab.leasehold("b", "why", "snap").output().contains("the host is dead"));
+        () -> lab.leasehold("b", "why", "snap").output().contains("the host is down"));
     assertThat(lab.query("b", "why", "snap").failed().output())
         .startsWith("the definition of guest snap on this host is OLDER than its data")
         .contains("has switched to " + newer)

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.report.status;
+
+import dev.leasehold.cluster.Liveness;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.report.json.Json;
+import dev.leasehold.report.verdict.HostAge;
+import dev.leasehold.report.verdict.HostAge.Known;
+import dev.leasehold.report.verdict.SeenHost;
+import java.math.BigInteger;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * A host id of the lease store, as the {@link StatusDocument} has it.
+ *
+ * @param own whether this host has written the record in this boot
+ * @param run whether the record is that of a {@code leasehold run}
+ * @param listed whether the record has a row in a list of hosts ({@link SeenHost#byHost})
+ * @param note what that row says beside the state; may be empty
+ * @param heartbeat what a command needs to judge the leases of the host
+ */
+public record HostRow(
+    long hostId,
+    String name,
+    String rawName,
+    String state,
+    Optional<Long> renewedSecondsAgo,
+    Optional<Long> seenSecondsAgo,
+    long silentSeconds,
+    Optional<Instant> freeAt,
+    BigInteger generation,
+    BigInteger timestamp,
+    int ioTimeout,
+    boolean own,
+    boolean run,
+    boolean retired,
+    boolean listed,
+    String note,
+    Optional<String> fault,
+    Judged heartbeat) {
+
+  /** The parts of a {@link SeenHost} that are no documented members. */
+  public record Judged(Liveness liveness, HostAge age) {}
+
+  /** Returns a row for each host id of a store. */
+  static List<HostRow> of(StoreReport store, Instant now) {
+    Map<SeenHost, List<SeenHost>> byHost = SeenHost.byHost(store.notRetired());
+    List<HostRow> rows = new ArrayList<>();
+    for (SeenHost host : store.hosts()) {
+      HostAge age = host.age();
+      Liveness liveness = host.liveness();
+      Optional<Long> seconds =
+          Optional.of(age.age()).filter(_ -> liveness != Liveness.LEFT && !host.isDamaged());
+      List<SeenHost> former =
+          byHost.getOrDefault(host, List.of()).stream().filter(it -> !store.isHere(it)).toList();
+      rows.add(
+          new HostRow(
+              host.hostId(),
+              host.name(),
+              host.signed(),
+              host.stateText(),
+              seconds.filter(_ -> age.known() == Known.EXACTLY),
+              seconds.filter(_ -> age.known() == Known.SEEN),
+              age.known() == Known.EXACTLY || liveness == Liveness.ALIVE ? 0 : age.age(),
+              host.isUnresponsive() && age.deadAfter() != HostAge.NEVER
+                  ? Optional.of(age.deadAt().truncatedTo(ChronoUnit.SECONDS))
+                  : Optional.empty(),
+              Json.unsigned(host.generation()),
+              Json.unsigned(host.timestamp()),
+              host.ioTimeout(),
+              store.own().contains(host.hostId()),
+              HostNames.isRun(host.signed()),
+              store.retired().contains(host.hostId()),
+              liveness != Liveness.LEFT && (byHost.containsKey(host) || store.isHere(host)),
+              note(host, former, now),
+              host.fault(),
+              new Judged(liveness, age)));
+    }
+    return rows;
+  }
+
+  private static String note(SeenHost host, List<SeenHost> former, Instant now) {
+    List<String> notes = new ArrayList<>();
+    host.fault().ifPresent(notes::add);
+    if (HostNames.isRun(host.signed())) {
+      notes.add("a \"leasehold run\"");
+    }
+    if (host.isUnresponsive()) {
+      notes.add("last heartbeat " + host.renewed("more than ") + host.free(now));
+    }
+    former.forEach(record -> notes.add(record.asFormer(now)));
+    return String.join("; ", notes);
+  }
+
+  /** Returns the host from which this row was made. */
+  public SeenHost seen() {
+    return new SeenHost(
+        hostId,
+        rawName,
+        generation.longValue(),
+        timestamp.longValue(),
+        ioTimeout,
+        heartbeat.liveness(),
+        heartbeat.age(),
+        fault);
+  }
+}
