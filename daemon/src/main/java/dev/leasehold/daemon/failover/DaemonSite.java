@@ -66,8 +66,11 @@ final class DaemonSite implements Ports.DaemonPort {
     return context.watchdog().protects();
   }
 
-  @Override
-  public int fireTimeout() {
+  @Override public boolean lacksDisks(String guest) {
+  return context.problems().isOpen(ProblemKind.DISK_UNAVAILABLE.problem().with(Field.GUEST, guest));
+}
+
+@Override public int fireTimeout() {
     return context.watchdog().fireTimeout();
   }
 

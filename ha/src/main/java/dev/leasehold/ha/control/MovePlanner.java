@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.MovePlan;
@@ -84,7 +85,13 @@ record MovePlanner(Operation operation) {
       MovePlan plan = new MovePlan(choices(facts, target, failed), facts, promisedMemory());
       List<MovePlan.Step> steps = new ArrayList<>();
       for (GuestProcess guest : guests) {
-        operation.examine(guest.guest());
+        // Any look at such a guest's images might hang, and so might its migration.
+if (operation.ports.daemon().lacksDisks(guest.guest().name())) {
+  MoveCause cause = MoveCause.Code.DISK_UNAVAILABLE.of(ShellWord.of(guest.guest().name()));
+  steps.add(new MovePlan.Stay(Optional.empty(), cause, false));
+  continue;
+}
+operation.examine(guest.guest());
         steps.add(
             operation
                 .moves()

@@ -477,7 +477,7 @@ public final class GuestWatch implements Libvirt.Listener {
       Duration pause = next.compareTo(MAX_PAUSE) < 0 ? next : MAX_PAUSE;
       try {
         // A person may have resumed and suspended the guest since its state was read.
-        if (libvirt.state(guest.uuid()).halt().filter(GuestWatch::isStorageFault).isPresent()) {
+        if (libvirt.state(guest.uuid()).halt().filter(Halt::isStorageFault).isPresent()) {
           libvirt.resume(guest.uuid());
         }
       } catch (LibvirtException e) {
@@ -502,11 +502,9 @@ public final class GuestWatch implements Libvirt.Listener {
   private boolean mayResume(Halted known) {
     boolean isWanted =
         (known.cause() == Halt.NO_SPACE && port.hasHa(known.guest()))
-            || (isStorageFault(known.cause()) && port.isAfterOutage());
+            || (known.cause().isStorageFault() && port.isAfterOutage());
     return isWanted && port.hasValidLeases(known.guest());
   }
 
-  private static boolean isStorageFault(Halt cause) {
-    return cause == Halt.NO_SPACE || cause == Halt.IO_ERROR;
-  }
+  
 }

@@ -19,7 +19,10 @@ public enum Halt {
   /** libvirt has paused the guest for a job such as a migration, and has not resumed it. */
   NOT_RESUMED;
 
-  /** Returns the name as events and records have it, such as {@code no_space}. */
+  /** Whether the storage of one of the guest's disks has caused the halt. */
+public boolean isStorageFault() { return this == NO_SPACE || this == IO_ERROR; }
+
+/** Returns the name as events and records have it, such as {@code no_space}. */
   public String text() {
     return name().toLowerCase(Locale.ROOT);
   }

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.failover;
+
+import dev.leasehold.ondisk.ShellWord;
+
+/**
+ * The steps that get a guest running again whose storage hangs or fails on this host. Such a guest
+ * cannot migrate, and its leases stay with this host for as long as its writes can land, even if it
+ * is destroyed. So only a reset frees it. That reset must not flush, because a flush would hang.
+ */
+enum DiskRemedy {
+  /** The disk is local, so no other host can run the guest. */
+  REPAIR,
+  /** The guest has HA. */
+  FAILOVER,
+  /** The cluster has HA, but the guest does not. */
+  START,
+  /** The cluster has no HA. */
+  BY_HAND;
+
+  /** Returns the steps in words for people. */
+  String text(String guest, String host, String storage) {
+    String name = ShellWord.of(guest);
+    String repair = "repair %s on %s".formatted(storage, host);
+    String steps =
+        "%s. If that takes too long, and %s works on another host, run on %s: \"%s\", which moves the healthy guests; then \"reboot --force --no-sync\", which resets %3$s with all guests that are left. %s";
+    String endDrain = "After the repair, run on %s: leasehold drain --end".formatted(host);
+    return switch (this) {
+      case REPAIR -> repair + "; no other host has this disk";
+      case FAILOVER ->
+          steps.formatted(
+              repair, storage, host, "leasehold drain", guest + " then fails over. " + endDrain);
+      case START ->
+          steps.formatted(
+              repair, storage, host, "leasehold drain",
+              "When %s is back, run \"leasehold start %s\". %s".formatted(host, name, endDrain));
+      case BY_HAND ->
+          steps.formatted(
+              repair, storage, host, "leasehold drain --to HOST",
+              "When %s is back, define the guest on HOST, and run there: virsh start %s".formatted(host, name));
+    };
+  }
+}
