@@ -535,6 +535,8 @@ public final class ProblemText {
       case GUEST_WITHOUT_LEASES -> "guest " + subject + " no longer runs without leases";
       case GUEST_DOWN -> "guest " + subject + " no longer waits for a restart";
       case GUEST_HALTED -> "guest " + subject + " is no longer halted";
+      case DISK_UNAVAILABLE ->
+          "guest " + subject + " can use its disks again, or no longer runs on that host";
       case HOST_SILENT -> "host " + subject + " is back, or was fenced or retired";
       case HOST_OFFLINE -> "host " + subject + " is back, or was retired";
       case FAILOVER_COMING -> "the wait for the failover from host " + subject + " is over";

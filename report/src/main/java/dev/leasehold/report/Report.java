@@ -218,6 +218,10 @@ public record Report(
       RUNNING,
       /** The guest has a process and its leases, but its CPUs are stopped. */
       PAUSED,
+      /**
+       * The guest has a process, but the storage of one of its disks hangs or fails on its host.
+       */
+      DISK_UNAVAILABLE,
       /** The guest was stopped on purpose. */
       STOPPED,
       /** The guest is being restarted, or will be when its unresponsive host counts as dead. */
@@ -255,6 +259,28 @@ public record Report(
           ha,
           failoverAt,
           other,
+          home,
+          localDisk,
+          memoryMib,
+          runningSince);
+    }
+
+    /** Whether the guest is known to have a process on its host. */
+    public boolean hasProcess() {
+      return Set.of(State.RUNNING, State.PAUSED, State.DISK_UNAVAILABLE, State.ACTIVE)
+          .contains(state);
+    }
+
+    private Guest withoutDisks(String why) {
+      return new Guest(
+          name,
+          uuid,
+          State.DISK_UNAVAILABLE,
+          host,
+          isProtected,
+          ha,
+          failoverAt,
+          why,
           home,
           localDisk,
           memoryMib,
@@ -419,8 +445,22 @@ public record Report(
       namesOfGuestsNotStopped().forEach(unrecorded::remove);
       return Stream.concat(guests.stream(), unrecorded.stream().map(this::withoutRecord))
           .map(guest -> unprotected.contains(guest.name()) ? guest.unprotected() : guest)
+          .map(this::withStateOfDisks)
           .sorted(Comparator.comparing(Guest::name))
           .toList();
+    }
+
+    /**
+     * A record says only that a guest has a process. Its host says whether it can use its disks.
+     */
+    private Guest withStateOfDisks(Guest guest) {
+      return Stream.concat(problems.stream(), problemsOfOthers.stream())
+          .filter(it -> it.kind() == ProblemKind.DISK_UNAVAILABLE && guest.hasProcess())
+          .filter(it -> it.subject().equals(guest.name()))
+          .filter(it -> it.reporter().orElse(hostName).equals(guest.host()))
+          .findFirst()
+          .map(it -> guest.withoutDisks(it.cause()))
+          .orElse(guest);
     }
 
     /** Returns the names of the guests that are not protected while a problem lasts. */

@@ -47,7 +47,7 @@ final class DownGuest {
                     },
                     guest.cause().isEmpty() ? "" : ": " + guest.cause()));
     return switch (guest.state()) {
-      case RUNNING, PAUSED, STOPPED, ACTIVE -> Optional.empty();
+      case RUNNING, PAUSED, DISK_UNAVAILABLE, STOPPED, ACTIVE -> Optional.empty();
       case FAILING_OVER, WAITING_FOR_HOST -> Optional.of(WhyAnswer.critical(message, HA_RESTARTS));
       case WAITING_FOR_FENCING -> Optional.of(WhyAnswer.critical(message, ""));
       case FAILED, UNKNOWN ->

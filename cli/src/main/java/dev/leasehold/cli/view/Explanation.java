@@ -4,7 +4,6 @@ package dev.leasehold.cli.view;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.area.LeaseLine;
-import dev.leasehold.report.Report.Guest;
 import java.util.List;
 import java.util.Optional;
 
@@ -73,9 +72,9 @@ record Explanation(
           ExitCode.LEASE_BUSY,
           "the daemon of this host cannot be queried\nRun \"leasehold status\" as root.");
     }
-    List<Guest.State> live = List.of(Guest.State.RUNNING, Guest.State.PAUSED, Guest.State.ACTIVE);
+
     if (view.report().guests().stream()
-        .anyMatch(it -> it.name().equals(subject.operand()) && live.contains(it.state()))) {
+        .anyMatch(it -> it.name().equals(subject.operand()) && it.hasProcess())) {
       return because(
           ExitCode.LEASE_BUSY, "the daemon reports that it runs\nSee \"leasehold guests\".");
     }

@@ -152,10 +152,25 @@ public final class WhyCommand extends Subcommand {
       return local.get();
     }
     View view = subject.search(terminal);
-    return Explanation.of(
-        verdictOn(subject, view).and(problemsOf(subject.operand(), view.report().problems())),
-        subject,
-        view);
+    List<Problem> problems = view.report().problems();
+    // The leases of a guest whose disks hang say only that it runs.
+    Optional<WhyAnswer> unavailable = unavailableDisk(subject.operand(), problems);
+    WhyAnswer verdict = unavailable.isPresent() ? unavailable.get() : verdictOn(subject, view);
+    return Explanation.of(verdict.and(problemsOf(subject.operand(), problems)), subject, view);
+  }
+
+  /** Says that the subject is a guest which cannot use its disks, on whichever host. */
+  static Optional<WhyAnswer> unavailableDisk(String subject, List<Problem> all) {
+    return ProblemText.lines(
+            all.stream()
+                .filter(
+                    it ->
+                        it.kind() == ProblemKind.DISK_UNAVAILABLE
+                            && it.get(Field.GUEST).equals(subject))
+                .toList())
+        .stream()
+        .map(WhyAnswer::of)
+        .findFirst();
   }
 
   /** Returns the problems of the subject that neither {@link #here} nor {@link #down} tells. */
@@ -164,6 +179,8 @@ public final class WhyCommand extends Subcommand {
     List<Problem> problems =
         all.stream()
             .filter(it -> isAbout(it, subject) && it.kind() != ProblemKind.GUEST_DOWN)
+            .filter(
+                it -> it.kind() != ProblemKind.DISK_UNAVAILABLE || !it.subject().equals(subject))
             .filter(it -> told.filter(it::isSameAs).isEmpty())
             .toList();
     return ProblemText.lines(problems).stream().map(WhyAnswer::of).toList();

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux;
 
-import java.lang.foreign.Arena;
-import java.util.function.Consumer;
-import java.util.Optional;
-import java.util.Set;
 import dev.leasehold.linux.ffi.AccountCalls;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
@@ -12,11 +8,15 @@ import dev.leasehold.linux.ffi.OpenFlags;
 import dev.leasehold.linux.ffi.Statx;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.foreign.Arena;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -33,17 +33,30 @@ public final class ImageProbe {
 
   private static final int MAX_LINKS = 40;
 
-/** The size and alignment of a direct read, which suit every sector size. */
-private static final int READ_BYTES = 4096;
+  /** The size and alignment of a direct read, which suit every sector size. */
+  private static final int READ_BYTES = 4096;
 
-/**
- * The errors that mean a fault of the storage. The numbers are ENXIO, ENODEV, ENOLINK, ENOTCONN,
- * ESHUTDOWN, EHOSTDOWN, EHOSTUNREACH and EREMOTEIO. Any other error may concern only the probe, as a
- * missing permission, a lack of direct I/O or the SCSI reservation of another guest does.
- */
-private static final Set<Integer> STORAGE_ERRORS = Set.of(Errno.EIO, Errno.ESTALE, Errno.ETIMEDOUT, Errno.EROFS, 6, 19, 67, 107, 108, 112, 113, 121);
+  /**
+   * The errors that mean a fault of the storage. The numbers are ENXIO, ENODEV, ENOLINK, ENOTCONN,
+   * ESHUTDOWN, EHOSTDOWN, EHOSTUNREACH and EREMOTEIO. Any other error may concern only the probe,
+   * as a missing permission, a lack of direct I/O or the SCSI reservation of another guest does.
+   */
+  private static final Set<Integer> STORAGE_ERRORS =
+      Set.of(
+          Errno.EIO,
+          Errno.ESTALE,
+          Errno.ETIMEDOUT,
+          Errno.EROFS,
+          6,
+          19,
+          67,
+          107,
+          108,
+          112,
+          113,
+          121);
 
-private ImageProbe() {}
+  private ImageProbe() {}
 
   /**
    * What a user finds at the path of an image.
@@ -61,13 +74,15 @@ private ImageProbe() {}
   /** Describes the result of a call if it means a fault of the storage. */
   public static Optional<String> storageError(long result) {
     return result < 0 && STORAGE_ERRORS.contains((int) -result)
-        ? Optional.of(Errno.describe((int) -result)) : Optional.empty();
+        ? Optional.of(Errno.describe((int) -result))
+        : Optional.empty();
   }
 
   /**
    * Resolves the symbolic links in a path as far as this process can.
    *
-   * @param progress is told the whole path, as far as it is resolved, before each step that may hang
+   * @param progress is told the whole path, as far as it is resolved, before each step that may
+   *     hang
    */
   public static void resolve(Path path, Consumer<Path> progress) {
     Path resolved = path;
@@ -75,7 +90,8 @@ private ImageProbe() {}
       progress.accept(resolved.normalize());
       Path part = Path.of("/").resolve(resolved.subpath(0, names));
       try {
-        resolved = part.resolveSibling(Files.readSymbolicLink(part)).resolve(part.relativize(resolved));
+        resolved =
+            part.resolveSibling(Files.readSymbolicLink(part)).resolve(part.relativize(resolved));
         names = 0;
         links++;
       } catch (IOException e) {
@@ -85,15 +101,19 @@ private ImageProbe() {}
   }
 
   /**
-   * Reads the first block of a regular file with a user's rights, or of a block device, past the page cache. Do not call
-   * this for a file on NFS: while this process has such a file open, an outage of the server keeps it from starting programs
-   * (docs/spec/late-writes.md 7).
+   * Reads the first block of a regular file with a user's rights, or of a block device, past the
+   * page cache. Do not call this for a file on NFS: while this process has such a file open, an
+   * outage of the server keeps it from starting programs (docs/spec/late-writes.md 7).
    *
    * @param answered is run after each answer of the storage
    * @return a negative errno if the read fails
    */
   public static long read(String path, FileCredentials user, Runnable answered) {
-    int found = as(user, () -> FileSystemCalls.open(path, OpenFlags.PATH | OpenFlags.CLOSE_ON_EXEC, 0), -Errno.EPERM);
+    int found =
+        as(
+            user,
+            () -> FileSystemCalls.open(path, OpenFlags.PATH | OpenFlags.CLOSE_ON_EXEC, 0),
+            -Errno.EPERM);
     if (found < 0) {
       return found;
     }
@@ -101,15 +121,17 @@ private ImageProbe() {}
       Path handle = OpenDirectory.handleOf(found);
       Target target = Target.of(handle);
       answered.run();
-      int flags = OpenFlags.READ_ONLY | OpenFlags.DIRECT | OpenFlags.NON_BLOCKING | OpenFlags.CLOSE_ON_EXEC;
+      int flags =
+          OpenFlags.READ_ONLY | OpenFlags.DIRECT | OpenFlags.NON_BLOCKING | OpenFlags.CLOSE_ON_EXEC;
       Supplier<Integer> open = () -> FileSystemCalls.open(handle.toString(), flags, 0);
-      int fd = switch (target) {
-        // libvirt gives QEMU's user only QEMU's own node of a device.
-        case Target.Block _ -> open.get();
-        case Target.Regular _ -> as(user, open, -Errno.EPERM);
-        // To open another kind of device can have effects.
-        case Target.Other _ -> -Errno.EINVAL;
-      };
+      int fd =
+          switch (target) {
+            // libvirt gives QEMU's user only QEMU's own node of a device.
+            case Target.Block _ -> open.get();
+            case Target.Regular _ -> as(user, open, -Errno.EPERM);
+            // To open another kind of device can have effects.
+            case Target.Other _ -> -Errno.EINVAL;
+          };
       if (fd < 0) {
         return fd;
       }
@@ -127,17 +149,18 @@ private ImageProbe() {}
 
   private static <T> T as(FileCredentials user, Supplier<T> call, T refused) {
     // Only root can take the rights of a user, even if that user is the process's own.
-    return user.uid() != 0 && user.uid() == AccountCalls.effectiveUser() ? call.get() : user.get(call, refused);
+    return user.uid() != 0 && user.uid() == AccountCalls.effectiveUser()
+        ? call.get()
+        : user.get(call, refused);
   }
-
 
   /** Returns what a user finds at a path now. */
   public static ImageAccess access(String path, FileCredentials user) {
-  return access(path, user, () -> {});
-}
+    return access(path, user, () -> {});
+  }
 
-/** Like {@link #access(String, FileCredentials)}, and runs {@code answered} after each answer. */
-public static ImageAccess access(String path, FileCredentials user, Runnable answered) {
+  /** Like {@link #access(String, FileCredentials)}, and runs {@code answered} after each answer. */
+  public static ImageAccess access(String path, FileCredentials user, Runnable answered) {
     Supplier<ImageAccess> probe =
         () -> {
           // NFS caches names until it sees that their directory has changed.
@@ -148,9 +171,9 @@ public static ImageAccess access(String path, FileCredentials user, Runnable ans
           return new ImageAccess(inode, FileSystemCalls.checkReadAndWrite(path));
         };
     return as(user, probe, new ImageAccess(-Errno.EPERM, -Errno.EPERM));
-}
+  }
 
-/**
+  /**
    * Whether a path, with its present inode number, leads to a regular file that a process does not
    * have open. False if that cannot be found out, as for a process that has ended.
    */

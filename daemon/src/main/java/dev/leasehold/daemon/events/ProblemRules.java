@@ -34,6 +34,7 @@ public final class ProblemRules {
   static Duration grace(ProblemKind kind, boolean isDaemonNew) {
     return switch (kind) {
       case RESET_COMING,
+          DISK_UNAVAILABLE,
           IMAGE_DENIED,
           IMAGE_REMOVED,
           DUPLICATE_UUID,
@@ -108,6 +109,7 @@ public final class ProblemRules {
           LATE_WRITES,
           SPLIT_BRAIN,
           GUEST_LACKS_LEASE,
+          DISK_UNAVAILABLE,
           IMAGE_DENIED,
           IMAGE_REMOVED ->
           true;

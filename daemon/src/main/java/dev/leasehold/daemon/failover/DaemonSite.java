@@ -6,6 +6,8 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.ParsedFiles;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
@@ -66,11 +68,15 @@ final class DaemonSite implements Ports.DaemonPort {
     return context.watchdog().protects();
   }
 
-  @Override public boolean lacksDisks(String guest) {
-  return context.problems().isOpen(ProblemKind.DISK_UNAVAILABLE.problem().with(Field.GUEST, guest));
-}
+  @Override
+  public boolean lacksDisks(String guest) {
+    return context
+        .problems()
+        .isOpen(ProblemKind.DISK_UNAVAILABLE.problem().with(Field.GUEST, guest));
+  }
 
-@Override public int fireTimeout() {
+  @Override
+  public int fireTimeout() {
     return context.watchdog().fireTimeout();
   }
 

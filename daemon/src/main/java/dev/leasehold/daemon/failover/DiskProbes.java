@@ -5,11 +5,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
-
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.function.Consumer;
+import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
@@ -80,7 +78,7 @@ final class DiskProbes {
 
   private final LongSupplier nanos;
   private final Supplier<Optional<Long>> storeRenewedAt;
-  private final Consumer<Runnable> threads;
+  private final BiConsumer<Image, Runnable> threads;
 
   /** The images with an unfinished probe, including those whose guests have ended meanwhile. */
   private final List<Image> pending = new ArrayList<>();
@@ -90,10 +88,12 @@ final class DiskProbes {
   /**
    * @param storeRenewedAt gives the time of this host's last renewal in the lease store; empty if
    *     the last attempt has failed, or the store is not joined
-   * @param threads runs a probe on another thread, and may wait a moment for its end
+   * @param threads runs the probe of an image on another thread, and may wait a moment for its end
    */
   DiskProbes(
-      LongSupplier nanos, Supplier<Optional<Long>> storeRenewedAt, Consumer<Runnable> threads) {
+      LongSupplier nanos,
+      Supplier<Optional<Long>> storeRenewedAt,
+      BiConsumer<Image, Runnable> threads) {
     this.nanos = nanos;
     this.storeRenewedAt = storeRenewedAt;
     this.threads = threads;
@@ -127,7 +127,7 @@ final class DiskProbes {
     image.startedAt = Optional.of(image.answeredAt);
     image.isProbed = true;
     try {
-      threads.accept(() -> probe(image));
+      threads.accept(image, () -> probe(image));
       pending.add(image);
     } catch (OutOfMemoryError e) {
       image.isProbed = false; // The system gives no further thread, which says nothing of a disk.

@@ -32,12 +32,19 @@ enum DiskRemedy {
               repair, storage, host, "leasehold drain", guest + " then fails over. " + endDrain);
       case START ->
           steps.formatted(
-              repair, storage, host, "leasehold drain",
+              repair,
+              storage,
+              host,
+              "leasehold drain",
               "When %s is back, run \"leasehold start %s\". %s".formatted(host, name, endDrain));
       case BY_HAND ->
           steps.formatted(
-              repair, storage, host, "leasehold drain --to HOST",
-              "When %s is back, define the guest on HOST, and run there: virsh start %s".formatted(host, name));
+              repair,
+              storage,
+              host,
+              "leasehold drain --to HOST",
+              "When %s is back, define the guest on HOST, and run there: virsh start %s"
+                  .formatted(host, name));
     };
   }
 }

@@ -1,14 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
-import dev.leasehold.libvirt.domain.Domain;
-import dev.leasehold.engine.LockspaceView;
-import dev.leasehold.lease.Clock;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ExecutorService;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Problem;
@@ -17,10 +9,12 @@ import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
 import dev.leasehold.engine.LeaseListener;
+import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.ha.host.GuestFiles;
+import dev.leasehold.lease.Clock;
 import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.libvirt.client.Availability;
 import dev.leasehold.libvirt.client.GuestWatch;
@@ -29,6 +23,7 @@ import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.Virsh;
 import dev.leasehold.libvirt.domain.Checkpoint;
 import dev.leasehold.libvirt.domain.DirectoryScan;
+import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.domain.StatusFile;
@@ -46,6 +41,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.BiPredicate;
 
 /**
@@ -59,7 +59,7 @@ public final class GuestWatchService implements Service, LeaseListener {
   private static final Duration BUSY_INTERVAL = Duration.ofMillis(500);
   private static final Duration IDLE_INTERVAL = Duration.ofHours(1);
   private static final Duration IMAGE_CHECK_INTERVAL = Duration.ofSeconds(5);
-private static final Duration PROBE_WAIT = Duration.ofMillis(50);
+  private static final Duration PROBE_WAIT = Duration.ofMillis(50);
 
   /** Short, because a backup may begin right after a guest has arrived. */
   private static final Duration CHECKPOINT_INTERVAL = Duration.ofMillis(500);
@@ -76,10 +76,13 @@ private static final Duration PROBE_WAIT = Duration.ofMillis(50);
   private final Libvirt libvirt;
   private final GuestWatch watch;
   private final boolean hasFailover;
-private final ImageAlarms images;
+  private final ImageAlarms images;
 
-/** The stacks are small, because the daemon's memory is locked. */
-private final ExecutorService probeThreads = Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("leasehold-probe").stackSize(512 << 10).factory());
+  /** The stacks are small, because the daemon's memory is locked. */
+  private final ExecutorService probeThreads =
+      Executors.newCachedThreadPool(
+          Thread.ofPlatform().daemon().name("leasehold-probe").stackSize(512 << 10).factory());
+
   private final Tasks.Signal woken;
   private volatile Optional<Libvirt.Subscription> subscription = Optional.empty();
   private volatile Optional<Long> outageEndedAt = Optional.empty();
@@ -101,23 +104,23 @@ private final ExecutorService probeThreads = Executors.newCachedThreadPool(Threa
             config.libvirtUri(), context.environment().runDirectory().resolve("leasehold.libvirt"));
     this.watch = new GuestWatch(libvirt, new ThisHost());
     this.hasFailover = config.restarts().isOn();
-this.images = new ImageAlarms(ConfigFiles.RUNNING_GUESTS, new ImageHost(), this::startProbe);
-}
-
-/** Waits a moment for the probe, so that one thread serves all images on healthy storage. */
-private void startProbe(Runnable probe) {
-  try {
-    probeThreads.submit(probe).get(PROBE_WAIT.toNanos(), TimeUnit.NANOSECONDS);
-  } catch (ExecutionException e) {
-    context.log().warn("the image of a guest cannot be checked: " + Reason.of(e));
-  } catch (TimeoutException e) {
-    // The probe goes on, and a later poll finds its result, or that it hangs.
-  } catch (InterruptedException e) {
-    Thread.currentThread().interrupt();
+    this.images = new ImageAlarms(ConfigFiles.RUNNING_GUESTS, new ImageHost(), this::startProbe);
   }
-}
 
-/** Returns this host's libvirt. */
+  /** Waits a moment for the probe, so that one thread serves all images on healthy storage. */
+  private void startProbe(Runnable probe) {
+    try {
+      probeThreads.submit(probe).get(PROBE_WAIT.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (ExecutionException e) {
+      context.log().warn("the image of a guest cannot be checked: " + Reason.of(e));
+    } catch (TimeoutException e) {
+      // The probe goes on, and a later poll finds its result, or that it hangs.
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Returns this host's libvirt. */
   public Libvirt libvirt() {
     return libvirt;
   }
@@ -217,8 +220,9 @@ private void startProbe(Runnable probe) {
 
   private Problem problemOf(Guest guest, Halt cause) {
     Problem halted = ProblemKind.GUEST_HALTED.problem();
-// Such a guest cannot use its disks, even if a probe finds nothing because only writes fail.
-return (cause.isStorageFault() ? halted.withSeverity(Problem.Severity.CRITICAL) : halted).with(Field.GUEST, guest.name())
+    // Such a guest cannot use its disks, even if a probe finds nothing because only writes fail.
+    return (cause.isStorageFault() ? halted.withSeverity(Problem.Severity.CRITICAL) : halted)
+        .with(Field.GUEST, guest.name())
         .with(Field.HALT, cause.text())
         .because(cause.message(guest.name(), hostName, failsOver.test(guest.uuid(), guest.name())));
   }
@@ -231,28 +235,42 @@ return (cause.isStorageFault() ? halted.withSeverity(Problem.Severity.CRITICAL) 
   }
 
   /** Connects the alarms of images to this host's lease store and its problems. */
-private final class ImageHost implements ImageAlarms.Host {
-  @Override public String name() { return hostName; }
-
-  @Override public Clock clock() { return context.clock(); }
-
-  @Override public boolean isOpen(Problem problem) { return context.problems().isOpen(problem); }
-
-  @Override public Optional<Long> storeRenewedAt() {
-    return context.manager().lockspaces().find(FailoverService.LOCKSPACE)
-        .filter(it -> !it.dead() && it.lastResult().isEmpty() && it.renewedBootNanos() != 0)
-        .map(LockspaceView::renewedBootNanos);
-  }
-
-  @Override public DiskRemedy remedyFor(Domain guest) {
-    if (!hasFailover) {
-      return DiskRemedy.BY_HAND;
+  private final class ImageHost implements ImageAlarms.Host {
+    @Override
+    public String name() {
+      return hostName;
     }
-    return failsOver.test(guest.uuid(), guest.name()) ? DiskRemedy.FAILOVER : DiskRemedy.START;
-  }
-}
 
-/** Connects the watch to this host's guests, its leases and its events. */
+    @Override
+    public Clock clock() {
+      return context.clock();
+    }
+
+    @Override
+    public boolean isOpen(Problem problem) {
+      return context.problems().isOpen(problem);
+    }
+
+    @Override
+    public Optional<Long> storeRenewedAt() {
+      return context
+          .manager()
+          .lockspaces()
+          .find(FailoverService.LOCKSPACE)
+          .filter(it -> !it.dead() && it.lastResult().isEmpty() && it.renewedBootNanos() != 0)
+          .map(LockspaceView::renewedBootNanos);
+    }
+
+    @Override
+    public DiskRemedy remedyFor(Domain guest) {
+      if (!hasFailover) {
+        return DiskRemedy.BY_HAND;
+      }
+      return failsOver.test(guest.uuid(), guest.name()) ? DiskRemedy.FAILOVER : DiskRemedy.START;
+    }
+  }
+
+  /** Connects the watch to this host's guests, its leases and its events. */
   private final class ThisHost implements GuestWatch.WatchPort {
     @Override
     public long nanos() {

@@ -6,12 +6,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.linux.LinuxClock;
+import dev.leasehold.linux.Mounts;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Executor;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -32,6 +40,7 @@ class ImageAlarmsTest {
 
   @TempDir Path dir;
   private final List<InputStream> open = new ArrayList<>();
+  private Executor threads = Runnable::run;
   private ImageAlarms alarms;
 
   @BeforeEach
@@ -42,7 +51,38 @@ class ImageAlarmsTest {
     Files.writeString(
         dir.resolve("web1.xml"),
         STATUS.formatted(ProcessHandle.current().pid()).replace("DIR", dir.toString()));
-    alarms = new ImageAlarms(dir, "kvm1", _ -> false);
+    alarms = alarms(_ -> false);
+  }
+
+  private ImageAlarms alarms(Predicate<Problem> isOpen) {
+    ImageAlarms.Host host =
+        new ImageAlarms.Host() {
+          @Override
+          public String name() {
+            return "kvm1";
+          }
+
+          @Override
+          public Clock clock() {
+            return new LinuxClock();
+          }
+
+          @Override
+          public boolean isOpen(Problem problem) {
+            return isOpen.test(problem);
+          }
+
+          @Override
+          public Optional<Long> storeRenewedAt() {
+            return Optional.empty();
+          }
+
+          @Override
+          public DiskRemedy remedyFor(Domain guest) {
+            return DiskRemedy.FAILOVER;
+          }
+        };
+    return new ImageAlarms(dir, host, probe -> threads.execute(probe));
   }
 
   @AfterEach
@@ -105,12 +145,25 @@ class ImageAlarmsTest {
   void aNewDaemonKeepsTheAlarmOfAReplacedImageUntilTheImageIsBack() throws Exception {
     Path original = Files.move(dir.resolve("top"), dir.resolve("original"));
     replace("top");
-    alarms = new ImageAlarms(dir, "kvm1", (Problem it) -> it.get(Field.FILE).endsWith("/top"));
+    alarms = alarms(it -> it.get(Field.FILE).endsWith("/top"));
 
     assertThat(poll(Field.FILE)).containsExactly("top");
     Files.delete(dir.resolve("top"));
     assertThat(poll(Field.FILE)).containsExactly("top");
     Files.move(original, dir.resolve("top"));
     assertThat(poll(Field.FILE)).isEmpty();
+  }
+
+  @Test
+  void aNewDaemonKeepsOneAlarmOfUnavailableDisksUntilItsProbesSucceed() throws Exception {
+    List<Runnable> hanging = new ArrayList<>();
+    threads = hanging::add;
+    alarms = alarms(it -> it.kind() == ProblemKind.DISK_UNAVAILABLE);
+
+    assertThat(poll(Field.GUEST)).containsExactly("web1");
+    assertThat(poll(Field.STORAGE))
+        .containsExactly(Mounts.own().above(dir.toString()).orElseThrow().point());
+    hanging.forEach(Runnable::run);
+    assertThat(poll(Field.GUEST)).isEmpty();
   }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
-import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.MovePlan;
@@ -10,6 +9,7 @@ import dev.leasehold.ha.record.MoveCause;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome.Code;
 import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -86,12 +86,12 @@ record MovePlanner(Operation operation) {
       List<MovePlan.Step> steps = new ArrayList<>();
       for (GuestProcess guest : guests) {
         // Any look at such a guest's images might hang, and so might its migration.
-if (operation.ports.daemon().lacksDisks(guest.guest().name())) {
-  MoveCause cause = MoveCause.Code.DISK_UNAVAILABLE.of(ShellWord.of(guest.guest().name()));
-  steps.add(new MovePlan.Stay(Optional.empty(), cause, false));
-  continue;
-}
-operation.examine(guest.guest());
+        if (operation.ports.daemon().lacksDisks(guest.guest().name())) {
+          MoveCause cause = MoveCause.Code.DISK_UNAVAILABLE.of(ShellWord.of(guest.guest().name()));
+          steps.add(new MovePlan.Stay(Optional.empty(), cause, false));
+          continue;
+        }
+        operation.examine(guest.guest());
         steps.add(
             operation
                 .moves()

@@ -100,8 +100,10 @@ public record Ports(
     /** Returns this host's {@code watchdog_fire_timeout}, in seconds. */
     int fireTimeout();
 
-/** Whether the storage of one of a guest's disks is known to hang or to fail on this host. */
-default boolean lacksDisks(String guest) { return false; }
+    /** Whether the storage of one of a guest's disks is known to hang or to fail on this host. */
+    default boolean lacksDisks(String guest) {
+      return false;
+    }
 
     /** Returns the cluster's present default for HA. */
     RestartPolicy haDefault();

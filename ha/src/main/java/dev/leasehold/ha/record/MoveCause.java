@@ -25,8 +25,9 @@ public record MoveCause(Code code, List<String> details, Optional<MoveCause> nex
     PROCESS_GONE("it has just ended, moved or restarted"),
     NOT_RUNNING("it does not run on %s"),
     CANCELLED("its move was cancelled"),
-    DISK_UNAVAILABLE("it cannot use its disks, so it can neither migrate nor shut down; see leasehold why %s"),
-BACKUP("a backup of it is under way; try again when that has ended"),
+    DISK_UNAVAILABLE(
+        "it cannot use its disks, so it can neither migrate nor shut down; see leasehold why %s"),
+    BACKUP("a backup of it is under way; try again when that has ended"),
     BLOCK_JOB("a block job is changing its disks; try again when that has ended"),
     OTHER_JOB(
         "libvirt is taking a snapshot or a dump of it, or is saving it; try again when that has"

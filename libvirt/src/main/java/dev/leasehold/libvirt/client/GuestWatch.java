@@ -505,6 +505,4 @@ public final class GuestWatch implements Libvirt.Listener {
             || (known.cause().isStorageFault() && port.isAfterOutage());
     return isWanted && port.hasValidLeases(known.guest());
   }
-
-  
 }

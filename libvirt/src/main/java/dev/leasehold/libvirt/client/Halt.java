@@ -20,9 +20,11 @@ public enum Halt {
   NOT_RESUMED;
 
   /** Whether the storage of one of the guest's disks has caused the halt. */
-public boolean isStorageFault() { return this == NO_SPACE || this == IO_ERROR; }
+  public boolean isStorageFault() {
+    return this == NO_SPACE || this == IO_ERROR;
+  }
 
-/** Returns the name as events and records have it, such as {@code no_space}. */
+  /** Returns the name as events and records have it, such as {@code no_space}. */
   public String text() {
     return name().toLowerCase(Locale.ROOT);
   }

@@ -69,7 +69,8 @@ public final class Errno {
           Map.entry(EILSEQ, "EILSEQ, invalid character"),
           Map.entry(90, "EMSGSIZE, short transfer"),
           Map.entry(EOPNOTSUPP, "EOPNOTSUPP, not supported"),
-          Map.entry(107, "ENOTCONN, not connected"), Map.entry(ETIMEDOUT, "ETIMEDOUT, timed out"),
+          Map.entry(107, "ENOTCONN, not connected"),
+          Map.entry(ETIMEDOUT, "ETIMEDOUT, timed out"),
           Map.entry(ESTALE, "ESTALE, stale file handle"),
           Map.entry(EDQUOT, "EDQUOT, disk quota exceeded"),
           Map.entry(Reason.CUT_OFF_ERRNO, Reason.CUT_OFF));
