@@ -62,6 +62,15 @@ public final class GuestDisks {
         .map(GuestDisks::leased);
   }
 
+  /** Returns a disk of a guest of this host, if that is a {@linkplain #isLocal local guest}. */
+  public static Optional<String> localDiskOf(String name, LocalDisks local) {
+    return GUESTS.stream()
+        .flatMap(directory -> Domain.read(directory, name).stream())
+        .findFirst()
+        .filter(domain -> isLocal(domain, local))
+        .flatMap(domain -> leased(domain).stream().map(DomainDisk::path).findFirst());
+  }
+
   /** The disks that a guest needs leases for, without the targets of block jobs. */
   public static List<DomainDisk> leased(Domain domain) {
     return domain.writableDisks();

@@ -325,7 +325,9 @@ public final class ProblemText {
           new Words("host " + host + " " + cause, "\"leasehold why GUEST\" says what to do");
       case HOST_DRAINED ->
           new Words(
-              "host %s is drained, and takes no guests".formatted(host),
+              cause.isEmpty()
+                  ? "host %s is drained, and takes no guests".formatted(host)
+                  : "host %s takes no new guests, but %s".formatted(host, cause),
               "after its maintenance, run there: leasehold drain --end");
       case HOST_OFFLINE ->
           new Words(

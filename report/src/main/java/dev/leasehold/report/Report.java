@@ -248,6 +248,11 @@ public record Report(
       BLOCKED
     }
 
+    /** False for a guest of which only this host's libvirt or its leases may tell. */
+    public boolean isKnownToCluster() {
+      return uuid.isPresent() || ha != Ha.OFF || (state != State.ACTIVE && state != State.STOPPED);
+    }
+
     /** Returns this guest with another cause. */
     public Guest because(String other) {
       return new Guest(
@@ -329,9 +334,12 @@ public record Report(
     return problems.stream().filter(problem -> problem.kind() == kind).toList();
   }
 
-  /** Whether this host knows guests by their records, and not only by their leases. */
+  /**
+   * Whether this host knows the guests of the cluster. A host without HA knows only which of its
+   * own guests have a process.
+   */
   public boolean hasGuestRecords() {
-    return guests.stream().anyMatch(guest -> guest.state() != Guest.State.ACTIVE);
+    return guests.stream().anyMatch(Guest::isKnownToCluster);
   }
 
   /** Whether the lease store has the lockspace of this path. */
@@ -410,7 +418,7 @@ public record Report(
       active.add(name);
     }
 
-    /** Adds a guest that has a record. */
+    /** Adds a guest that has a record, or that libvirt lists on some host. */
     public void addGuest(Guest guest) {
       guests.add(guest);
     }
@@ -443,7 +451,10 @@ public record Report(
       unrecorded.addAll(unprotected);
       // A stopped guest may have left its name to a new one.
       namesOfGuestsNotStopped().forEach(unrecorded::remove);
-      return Stream.concat(guests.stream(), unrecorded.stream().map(this::withoutRecord))
+      // The definition of a guest that is just starting is no second guest.
+      Stream<Guest> listed =
+          guests.stream().filter(it -> it.uuid().isPresent() || !unrecorded.contains(it.name()));
+      return Stream.concat(listed, unrecorded.stream().map(this::withoutRecord))
           .map(guest -> unprotected.contains(guest.name()) ? guest.unprotected() : guest)
           .map(this::withStateOfDisks)
           .sorted(Comparator.comparing(Guest::name))

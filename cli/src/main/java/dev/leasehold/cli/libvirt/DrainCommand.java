@@ -116,7 +116,7 @@ public final class DrainCommand extends Subcommand {
       adoptHomeless(host, source);
       mark(host, source.addressee().machine(), true);
       host.printLine(
-          "Host %s is drained: it takes no guests until you run \"leasehold drain%s --end\"."
+          "Host %s takes no new guests until you run \"leasehold drain%s --end\"."
               .formatted(source.name(), host.isHere(name) ? "" : " " + source.name()));
     }
     // The question above may have taken long, so the daemon is addressed anew.

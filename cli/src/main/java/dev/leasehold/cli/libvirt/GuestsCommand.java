@@ -264,7 +264,13 @@ public final class GuestsCommand extends Subcommand {
     Optional<String> name = guestName;
     List<Guest> rows =
         report.map(Report::guests).orElse(List.of()).stream()
-            .filter(guest -> guest.uuid().isPresent() || view.store().hangs())
+            // A named guest on shared storage is looked up in the records, which say more.
+            .filter(
+                guest ->
+                    name.isEmpty()
+                        || guest.uuid().isPresent()
+                        || guest.localDisk().isPresent()
+                        || view.store().hangs())
             .filter(guest -> name.isEmpty() || matchesName(guest, name.get()))
             .toList();
     Optional<String> staleness = view.store().staleness(readAt.or(view.store()::readAt), now);

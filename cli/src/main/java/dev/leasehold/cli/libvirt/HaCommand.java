@@ -21,7 +21,9 @@ import dev.leasehold.console.args.UsageException;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.Policy;
+import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.report.Report;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.util.List;
@@ -91,7 +93,6 @@ public final class HaCommand extends Subcommand {
         SettingsCommand.set(config, Key.RESTART_GUESTS, defaultOf(subject.orElseThrow()), terminal);
       } else {
         change(config, store, terminal);
-        VisibleEffect.await(config.diskLeaseDir(), terminal);
       }
       return ExitCode.OK.number();
     } catch (ClusterKeyException e) {
@@ -134,12 +135,13 @@ public final class HaCommand extends Subcommand {
     String name = Printable.line(subject.orElseThrow());
     boolean switches = setting.isPresent();
     Optional<Boolean> choice = switches ? choiceOf(setting.orElseThrow()) : Optional.empty();
-    String guest = find(subject.orElseThrow(), store).toString();
+    UUID uuid = find(subject.orElseThrow(), store);
+    String guest = uuid.toString();
+    if (choice.orElse(false)) {
+      requireNotLocal(subject.orElseThrow(), config);
+    }
     if (switches) {
       store.change(guest, policy -> policy.withHa(choice));
-      String state =
-          choice.map(isOn -> isOn ? "on" : "off").orElse("left to the cluster's default");
-      terminal.print("HA of guest %s is %s.\n".formatted(name, state));
     }
     if (group.isPresent()) {
       boolean ends = group.get().equals(NO_GROUP);
@@ -153,6 +155,48 @@ public final class HaCommand extends Subcommand {
     if (choice.orElse(false) && SettingsCommand.restartGuests(config) == Scope.NONE) {
       SettingsCommand.set(config, Key.RESTART_GUESTS, "chosen", terminal);
     }
+    VisibleEffect.await(config.diskLeaseDir(), terminal);
+    if (switches) {
+      String state =
+          choice.map(isOn -> isOn ? "on" : "off").orElse("left to the cluster's default");
+      String limit =
+          choice.orElse(false)
+              ? obstacle(uuid, config, store).map(", but it cannot fail over: "::concat).orElse("")
+              : "";
+      terminal.print("HA of guest %s is %s%s.\n".formatted(name, state, Printable.line(limit)));
+    }
+  }
+
+  /** A local guest has no record, so HA would not even restart it after a crash. */
+  private static void requireNotLocal(String name, LeaseholdConfig config) throws Failure {
+    Optional<String> disk =
+        name.contains("/") ? Optional.empty() : GuestDisks.localDiskOf(name, config.localDisks());
+    if (disk.isPresent()) {
+      throw new Failure(
+          ExitCode.NO,
+          "guest %s cannot have HA, because its disk %s is local\nMove its disks to the shared storage first: see \"Local guests\" in libvirt.md of the manual."
+              .formatted(Printable.line(name), Printable.line(disk.get())));
+    }
+  }
+
+  /** Says why a guest could not fail over now, as far as its record and the daemon tell. */
+  private static Optional<String> obstacle(UUID guest, LeaseholdConfig config, GuestStore store)
+      throws IOException {
+    return store
+        .record(guest)
+        .map(it -> it.guest().bound())
+        .filter(it -> !it.isEmpty())
+        .map("it has "::concat)
+        .or(
+            () ->
+                VisibleEffect.freshReport(config.diskLeaseDir()).stream()
+                    .flatMap(it -> it.guests().stream())
+                    .filter(
+                        it ->
+                            it.uuid().equals(Optional.of(guest))
+                                && it.ha() == Report.Guest.Ha.BLOCKED)
+                    .map(Report.Guest::cause)
+                    .findFirst());
   }
 
   /** Finds a guest on this host, or else among those that have run anywhere in the cluster. */

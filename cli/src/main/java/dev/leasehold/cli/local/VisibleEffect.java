@@ -77,7 +77,8 @@ public final class VisibleEffect {
     return false;
   }
 
-  private static Optional<Report> freshReport(String store) {
+  /** Returns the daemon's report from records that it reads now; empty if it cannot read them. */
+  public static Optional<Report> freshReport(String store) {
     StatusSocket.Question question =
         new StatusSocket.Question(store, Detail.GUESTS, LeaseQuery.NOTHING);
     return StatusSocket.ask(DaemonSocket.of(System.getenv()), question, ANSWER)

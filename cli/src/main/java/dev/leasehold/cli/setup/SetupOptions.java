@@ -87,6 +87,12 @@ final class SetupOptions {
   List<String> local = new ArrayList<>();
 
   @Option(
+      names = "--pool",
+      paramLabel = "DIRECTORY",
+      description = "Give libvirt the storage pool \"shared\" in this directory of the share.")
+  Optional<String> pool = Optional.empty();
+
+  @Option(
       names = "--recover",
       description =
           "Recover the cluster after its storage was replaced, restored or rolled back. With --yes,"

@@ -53,16 +53,21 @@ public final class GuestTable {
     return byHome.isEmpty() ? "" : text + "to send guests home: leasehold home\n";
   }
 
+  /** False if the table of leases tells all that this host knows of running guests. */
+  static boolean isInStatus(Report report) {
+    return report.hasGuestRecords()
+        || report.guests().stream().anyMatch(it -> it.localDisk().isPresent());
+  }
+
   /**
-   * Returns the table for {@code status}, or an empty string on a host that keeps no records of
-   * guests.
+   * Returns the table for {@code status}, or an empty string unless it {@link #isInStatus}.
    *
    * @param all whether stopped guests are listed, and not only counted
    * @param leftOut how many guests of other hosts are missing in the report
    * @param isCurrent whether the store can be read, so that those guests are known to run well
    */
   static String inStatus(Report report, boolean all, int leftOut, boolean isCurrent, Instant now) {
-    if (leftOut == 0 && !report.hasGuestRecords()) {
+    if (leftOut == 0 && !isInStatus(report)) {
       return "";
     }
     List<Guest> shown =

@@ -68,8 +68,10 @@ public final class StatusText {
    */
   private static String otherHolders(View view) {
     Set<String> recorded =
-        view.clusterReport().filter(Report::hasGuestRecords).stream()
+        view.clusterReport().filter(GuestTable::isInStatus).stream()
             .flatMap(report -> report.guests().stream())
+            .filter(
+                guest -> guest.uuid().isPresent() || guest.state() != Report.Guest.State.STOPPED)
             .map(Report.Guest::name)
             .collect(Collectors.toSet());
     Table table = new Table("HOST", "DISK", "USED BY");

@@ -8,6 +8,7 @@ import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.daemon.events.HostAlarms;
+import dev.leasehold.daemon.failover.UnrecordedGuests.HostList;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
@@ -26,10 +27,14 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.PublishedGuests;
+import dev.leasehold.ha.record.PublishedGuests.Listed;
+import dev.leasehold.linux.ProcFile;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -40,6 +45,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
@@ -54,6 +60,9 @@ public final class ClusterOverview {
   private final Ports ports;
   private final GuestScheduler scheduler;
   private final Optional<FailoverOutlook> outlook;
+
+  private final UnrecordedGuests unrecorded =
+      new UnrecordedGuests(pid -> Files.exists(ProcFile.of(pid)));
 
   /** What was wrong with the guest records at the last survey. */
   private volatile List<Problem> refusals = List.of();
@@ -78,6 +87,56 @@ public final class ClusterOverview {
     this.ports = ports;
     this.scheduler = scheduler;
     this.outlook = outlook;
+  }
+
+  // ---- guests without records ----
+
+  UnrecordedGuests unrecorded() {
+    return unrecorded;
+  }
+
+  /** Returns the guests of this host that no record describes. */
+  List<Listed> ownUnrecorded() {
+    return ownUnrecorded(scheduler.status().stream().map(GuestScheduler.Status::record).toList());
+  }
+
+  private List<Listed> ownUnrecorded(List<GuestRecord> records) {
+    boolean areRead =
+        ports.records().isEmpty()
+            || scheduler.decidedBy().filter(it -> !it.keys().isEmpty()).isPresent();
+    return unrecorded.own(Optional.of(records).filter(_ -> areRead), ports.clock().wallTime());
+  }
+
+  /**
+   * Returns the unrecorded guests of all hosts. A reinstalled host has left an older offer under
+   * its name, and a host that has turned HA off has left its last one. Neither offer counts.
+   *
+   * @param cluster empty if nothing current is known of the other hosts
+   */
+  private List<HostList> hostLists(List<GuestRecord> records, Optional<ClusterSnapshot> cluster) {
+    Map<String, HostList> lists = new TreeMap<>();
+
+    scheduler.lastSnapshot().stream()
+        .flatMap(it -> it.facts().offers().stream())
+        .filter(offer -> !offer.machine().equals(ports.settings().machine()))
+        .sorted(Comparator.comparing(Offer::at))
+        .forEach(
+            offer ->
+                lists.put(
+                    offer.host(),
+                    new HostList(
+                        offer.host(),
+                        /* isOwn= */ false,
+                        cluster.map(it -> it.hosts().liveness(offer.member())),
+                        offer.bulletin().guests())));
+    outlook.stream()
+        .flatMap(it -> it.problems().stream())
+        .filter(it -> it.kind() == ProblemKind.HOST_WITHOUT_HA)
+        .forEach(it -> lists.remove(it.get(Field.HOST)));
+    String name = ports.settings().name();
+    PublishedGuests own = new PublishedGuests(ownUnrecorded(records), 0);
+    lists.put(name, new HostList(name, /* isOwn= */ true, Optional.of(Liveness.ALIVE), own));
+    return List.copyOf(lists.values());
   }
 
   // ---- other hosts ----
@@ -125,6 +184,12 @@ public final class ClusterOverview {
 
   /** A new daemon takes a guest for running until it has watched the guest's host for a while. */
   private static boolean mayBeDown(Guest guest, ClusterSnapshot cluster) {
+    if (guest.uuid().isEmpty()) {
+      return guest.state() != Guest.State.STOPPED
+          && cluster.facts().offers().stream()
+              .filter(it -> it.host().equals(guest.host()))
+              .noneMatch(it -> cluster.hosts().liveness(it.member()) == Liveness.ALIVE);
+    }
     return switch (guest.state()) {
       case STOPPED, ACTIVE -> false;
       case RUNNING, PAUSED ->
@@ -210,7 +275,12 @@ public final class ClusterOverview {
             });
       }
     }
-    guests.forEach(report::addGuest);
+    List<GuestRecord> records = all.stream().map(GuestScheduler.Status::record).toList();
+    UnrecordedGuests.Rows rows =
+        UnrecordedGuests.allRows(
+            guests, records, hostLists(records, cluster), ports.records().isPresent());
+    rows.guests().forEach(report::addGuest);
+    rows.problems().forEach(report::addProblem);
     cluster.ifPresent(it -> report.covered(isCovered(guests, it)));
     Map<String, Long> formerIds = new HashMap<>();
     all.stream()
@@ -221,7 +291,7 @@ public final class ClusterOverview {
     upcomingFailovers(guests, formerIds).stream()
         .map(it -> cluster.map(known -> withDestinations(it, all, known)).orElse(it))
         .forEach(report::addProblem);
-    cluster.ifPresent(it -> reportHosts(it, report));
+    cluster.ifPresent(it -> reportHosts(it, rows.guests(), report));
     scheduler.problems().forEach(it -> report.addProblem(problemOf(it, ports.settings().store())));
     refusals.forEach(report::addProblem);
     outlook.stream()
@@ -384,7 +454,7 @@ public final class ClusterOverview {
     };
   }
 
-  private void reportHosts(ClusterSnapshot cluster, Report.Builder report) {
+  private void reportHosts(ClusterSnapshot cluster, List<Guest> guests, Report.Builder report) {
     FailoverFacts facts = cluster.facts();
     List<String> away = inMaintenance(cluster);
     for (Offer host : facts.liveOffers()) {
@@ -399,7 +469,7 @@ public final class ClusterOverview {
     }
     for (Offer host : facts.offers()) {
       if (facts.policyOf(host.machine()).drained()) {
-        report.addProblem(ProblemKind.HOST_DRAINED.problem().with(Field.HOST, host.host()));
+        report.addProblem(drain(host.host(), guests));
       }
     }
     Optional<FailoverObstacle> own =
@@ -412,6 +482,19 @@ public final class ClusterOverview {
         report.addProblem(problemOf(host).noticeIf(isRebooting(host, cluster)));
       }
     }
+  }
+
+  /** Returns the notice of a drain, which names the guests that still run on that host. */
+  static Problem drain(String host, List<Guest> guests) {
+    Set<Guest.State> live = Set.of(Guest.State.RUNNING, Guest.State.PAUSED, Guest.State.ACTIVE);
+    HolderNames staying = new HolderNames();
+    guests.stream()
+        .filter(it -> it.host().equals(host) && live.contains(it.state()))
+        .forEach(it -> staying.addGuest(it.name()));
+    Problem drain = ProblemKind.HOST_DRAINED.problem().with(Field.HOST, host);
+    return staying.isEmpty()
+        ? drain
+        : drain.because(staying.describe("still runs", "still run") + " there");
   }
 
   /**

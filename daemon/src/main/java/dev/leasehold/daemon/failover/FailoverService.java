@@ -34,6 +34,7 @@ import dev.leasehold.ha.host.DefinitionFiles;
 import dev.leasehold.ha.host.GuestStarter;
 import dev.leasehold.ha.host.HostFitness;
 import dev.leasehold.ha.host.HostOffers;
+import dev.leasehold.ha.host.LibvirtGuestList;
 import dev.leasehold.ha.host.LibvirtMoves;
 import dev.leasehold.ha.host.LocalGuests;
 import dev.leasehold.ha.host.ThisMachine;
@@ -119,8 +120,12 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   private volatile Optional<ClusterOverview> overview = Optional.empty();
   private volatile Optional<UUID> clusterId = Optional.empty();
   private volatile Supplier<Set<Guest>> leftPaused = Set::of;
+  private volatile boolean areGuestsListed;
   private volatile boolean retired;
   private volatile boolean closed;
+
+  /** The guests in the previous daemon's last offer. Only the thread of the offers uses this. */
+  private Optional<PublishedGuests> previousGuests = Optional.empty();
 
   /** The scheduler, and the processes that it follows. */
   private record Controllers(GuestScheduler scheduler, LocalGuests guests) {}
@@ -248,6 +253,17 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
         store.map(it -> new HostOffers(ports, scheduler, it, config.fenceCommand().isPresent()));
     ClusterOverview shown = new ClusterOverview(context.manager(), ports, scheduler, outlook);
     overview = Optional.of(shown);
+    LibvirtGuestList list =
+        new LibvirtGuestList(
+            ConfigFiles.LIBVIRT.resolve("qemu"), ConfigFiles.RUNNING_GUESTS, config.localDisks());
+    repeat(
+        "libvirt",
+        CHECK_INTERVAL,
+        () -> {
+          shown.unrecorded().take(list.read(context.clock().wallTime()));
+          areGuestsListed = true;
+        },
+        context.tasks().newSignal());
     if (hasHa) {
       fitness.update(scheduler::mayLibvirtBeAutostarting, guests::isHostShuttingDown);
       repeat("check", CHECK_INTERVAL, () -> check(outlook.orElseThrow(), scheduler), checkWanted);
@@ -260,7 +276,10 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
               PublishedAlarms alarms = PublishedAlarms.NONE;
               offers
                   .orElseThrow()
-                  .update(checked.verdicts(), checked.diskFault(), bulletin(alarms));
+                  .update(
+                      checked.verdicts(),
+                      checked.diskFault(),
+                      new Bulletin(alarms, publishedGuests(shown, ports, store.orElseThrow())));
               shown.take(offers.orElseThrow().survey(), store.orElseThrow());
             }
           },
@@ -291,8 +310,36 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
         scheduler.wakeSignal());
   }
 
-  private Bulletin bulletin(PublishedAlarms alarms) {
-    return new Bulletin(alarms, PublishedGuests.NONE);
+  /**
+   * Returns the guests for this host's offer. Before the first offer replaces that of the previous
+   * daemon, this reads which guests ran then.
+   */
+  private PublishedGuests publishedGuests(ClusterOverview shown, Ports ports, GuestStore store) {
+    if (previousGuests.isEmpty() && ports.cluster().member().isPresent()) {
+      try {
+        previousGuests =
+            store.offers().stream()
+                .filter(it -> it.machine().equals(ports.settings().machine()))
+                .map(it -> it.bulletin().guests())
+                .findFirst()
+                .or(() -> Optional.of(PublishedGuests.NONE));
+        shown.unrecorded().recall(previousGuests.orElseThrow(), context.clock().wallTime());
+      } catch (IOException e) {
+        // The update of the offer reports a fault of the key or of the storage.
+      }
+    }
+    if (!areGuestsListed) {
+      return previousGuests.orElse(PublishedGuests.NONE);
+    }
+    Problem noLeases = ProblemKind.GUEST_WITHOUT_LEASES.problem();
+    return PublishedGuests.of(
+        shown.ownUnrecorded().stream()
+            .map(
+                it ->
+                    context.problems().isOpen(noLeases.with(Problem.Field.GUEST, it.name()))
+                        ? it.unprotected()
+                        : it)
+            .toList());
   }
 
   /** Jobs are not kept on the system disk, whose failure may be the reason for a drain. */

@@ -129,7 +129,8 @@ public final class LibvirtMoves implements GuestMoves {
                         .filter(
                             path ->
                                 path.startsWith("/dev/") || Sharing.ofFile(path) == Sharing.LOCAL)
-                        .findFirst()));
+                        .findFirst(),
+                    files.bound(config)));
   }
 
   private static boolean has(GuestFiles guest, Limit limit) {

@@ -175,6 +175,7 @@ public final class MovePlan {
                 () ->
                     record
                         .map(it -> it.guest().bound())
+                        .or(() -> Optional.of(mobility.bound()))
                         .filter(it -> !it.isEmpty())
                         .map(Code.BOUND::of));
     if (obstacle.isPresent()) {

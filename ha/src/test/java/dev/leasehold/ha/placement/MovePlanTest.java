@@ -62,7 +62,7 @@ class MovePlanTest {
   private void runsWithoutRecord(String name, long memory, Limit... limits) {
     guests.add(
         new Hosted(
-            name, memory, new Mobility(Set.of(limits), List.of("/" + name), Optional.empty())));
+            name, memory, new Mobility(Set.of(limits), List.of("/" + name), Optional.empty(), "")));
   }
 
   private Offer offer(int host, long total) {
@@ -199,7 +199,7 @@ class MovePlanTest {
   @Test
   void aGuestWaitsUntilItsRecordNamesItsDisksAndTheHostsHaveCheckedIt() {
     records.add(SampleRecords.of("a", 1, "", 0));
-    guests.add(new Hosted("a", 1, new Mobility(Set.of(), List.of("/top"), Optional.empty())));
+    guests.add(new Hosted("a", 1, new Mobility(Set.of(), List.of("/top"), Optional.empty(), "")));
     assertThat(plan(Way.COLD)).containsExactly("waits");
     assertThat(plan(Way.LIVE)).containsExactly("kvm2");
     hasChecked = false;

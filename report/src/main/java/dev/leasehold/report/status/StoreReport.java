@@ -77,8 +77,7 @@ public record StoreReport(
    * of guests says where each guest runs.
    */
   public static boolean isShortened(long leases, List<Report.Guest> guests) {
-    return leases > MAX_LISTED
-        && guests.stream().anyMatch(guest -> guest.state() != Report.Guest.State.ACTIVE);
+    return leases > MAX_LISTED && guests.stream().anyMatch(Report.Guest::isKnownToCluster);
   }
 
   /** Whether this host's daemon renews a record now. */

@@ -32,7 +32,7 @@ public record RecordedGuests(Optional<Report> report) {
   private Stream<Guest> guests() {
     return report.stream()
         .flatMap(it -> it.guests().stream())
-        .filter(guest -> guest.state() != State.ACTIVE);
+        .filter(guest -> guest.uuid().isPresent());
   }
 
   private Stream<Guest> named(String name) {

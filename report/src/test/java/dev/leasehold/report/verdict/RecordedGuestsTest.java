@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -30,7 +31,15 @@ class RecordedGuestsTest {
 
   private void guest(String name, State state, String host, String cause) {
     report.addGuest(
-        new Guest(name, Optional.empty(), state, host, true, Guest.Ha.ON, Optional.empty(), cause));
+        new Guest(
+            name,
+            Optional.of(new UUID(0, name.hashCode())),
+            state,
+            host,
+            true,
+            Guest.Ha.ON,
+            Optional.empty(),
+            cause));
   }
 
   private void down(String guest, String cause) {

@@ -103,7 +103,7 @@ final class SimMoves implements GuestMoves {
         .libvirt()
         .processOf(guest.uuid())
         .filter(it -> it.named().equals(guest))
-        .map(qemu -> new Mobility(limitsOf(qemu), vm.diskNames(), Optional.empty()));
+        .map(qemu -> new Mobility(limitsOf(qemu), vm.diskNames(), Optional.empty(), ""));
   }
 
   private void awaitDisks(Vm guest) {
