@@ -113,8 +113,20 @@ public record ClusterHistory(List<ClusterHistory.Entry> entries, Optional<String
             .filter(it -> !it.getKey().equals(self))
             .map(it -> new Entry(it.getKey(), SealedHistory.gap(now, it.getValue())));
     return new ClusterHistory(
-        Stream.concat(all.stream(), openGaps).toList(),
+        Stream.concat(withoutEchoesOfDrains(all).stream(), openGaps).toList(),
         shared.fault().map(why -> "only the events of this host are shown: " + why));
+  }
+
+  /** Each host records the beginning and the end of a drain. The first of those events is kept. */
+  private static List<Entry> withoutEchoesOfDrains(List<Entry> all) {
+    Map<String, Entry> last = new HashMap<>();
+    List<Entry> kept = new ArrayList<>();
+    for (Entry entry : all) {
+      if (!isEcho(entry, ProblemKind.HOST_DRAINED, last) || entry.event.notifies()) {
+        kept.add(entry);
+      }
+    }
+    return kept;
   }
 
   private static List<Entry> interleaved(List<Entry> some, List<Entry> others) {
@@ -147,7 +159,7 @@ public record ClusterHistory(List<ClusterHistory.Entry> entries, Optional<String
           event = withDowntime(event, stopped);
           stopped = Optional.empty();
         }
-        if (!isEcho(entry, problems)) {
+        if (!isEcho(entry, ProblemKind.GUEST_DOWN, problems)) {
           found.add(new Entry(entry.host, event));
         }
       }
@@ -164,13 +176,13 @@ public record ClusterHistory(List<ClusterHistory.Entry> entries, Optional<String
 
   /**
    * Whether another host has just recorded the same beginning or end of a problem. All hosts see a
-   * guest that is down, and their events would crowd out the others.
+   * problem of this kind, and their events would crowd out the others.
    *
    * @param last the last entry of each problem, which this method updates
    */
-  private static boolean isEcho(Entry entry, Map<String, Entry> last) {
+  private static boolean isEcho(Entry entry, ProblemKind kind, Map<String, Entry> last) {
     String problem = entry.event.fact(DaemonEvent.ABOUT);
-    boolean isSeenByAll = entry.event.topic().equals(ProblemKind.GUEST_DOWN.text());
+    boolean isSeenByAll = entry.event.topic().equals(kind.text());
     Entry before = problem.isEmpty() || !isSeenByAll ? null : last.put(problem, entry);
     return before != null
         && !before.host.equals(entry.host)

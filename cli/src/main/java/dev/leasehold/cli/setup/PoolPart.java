@@ -11,6 +11,7 @@ import dev.leasehold.ondisk.ShellWord;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
@@ -105,6 +106,15 @@ final class PoolPart {
             programs.runOrFail(virsh("pool-autostart", name));
           });
     }
+  }
+
+  /** Tells whether other hosts see a path, or would see it once it is created. */
+  static Sharing sharingOf(String path) {
+    Path existing = Path.of(path);
+    while (!Files.exists(existing) && existing.getParent() != null) {
+      existing = Objects.requireNonNull(existing.getParent());
+    }
+    return Sharing.ofFile(existing.toString());
   }
 
   private static String[] virsh(String... arguments) {

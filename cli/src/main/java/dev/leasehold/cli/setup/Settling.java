@@ -118,7 +118,10 @@ final class Settling {
               + String.join(", ", guests)
               + "; when \"leasehold status\" says that this host has joined, run this again");
     }
-    terminal.print((status.out() + status.err()).lines().findFirst().orElse("") + "\n");
+    // A first line that sounds well would contradict the conclusion of an unfinished setup.
+    if (!status.isOk() || (joined && plan.toDo().isEmpty())) {
+      terminal.print((status.out() + status.err()).lines().findFirst().orElse("") + "\n");
+    }
     printToDo(plan.toDo().isEmpty() ? missingForHa() : plan.toDo(), terminal);
     printToDo(
         FailoverInquiry.tryConnections(

@@ -9,7 +9,6 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Severity;
-import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -156,7 +155,7 @@ public final class SetupCommand extends Subcommand {
       Plan plan = planOfParts(site, choices, preparation);
       LocalPart.addTo(plan, site, local, proposed);
       new LibvirtPart(programs).addTo(plan, site, host, leases);
-      PoolPart.addTo(plan, machine, store.path(), options.pool, Sharing::ofFile);
+      PoolPart.addTo(plan, machine, store.path(), options.pool, PoolPart::sharingOf);
       noteStorage(plan, site, choices, host);
       terminal.print(plan.isEmpty() && recovery.stillAwaited().isPresent() ? "" : plan.text());
       if (options.dryRun) {

@@ -197,6 +197,17 @@ class MovePlanTest {
   }
 
   @Test
+  void aLocalGuestStaysAlthoughNoRecordSaysThatItIsBound() {
+    guests.add(
+        new Hosted(
+            "a", 1, new Mobility(Set.of(), List.of("/a"), Optional.empty(), "the local disk /a")));
+    runsWithoutRecord("b", 1);
+    assertThat(plan(Way.LIVE_OR_COLD)).containsExactly("stays", "kvm2");
+    target = Optional.of("kvm9");
+    assertThat(plan(Way.LIVE)).containsExactly("stays", "kvm9");
+  }
+
+  @Test
   void aGuestWaitsUntilItsRecordNamesItsDisksAndTheHostsHaveCheckedIt() {
     records.add(SampleRecords.of("a", 1, "", 0));
     guests.add(new Hosted("a", 1, new Mobility(Set.of(), List.of("/top"), Optional.empty(), "")));
