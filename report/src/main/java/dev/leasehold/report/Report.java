@@ -250,7 +250,11 @@ public record Report(
 
     /** False for a guest of which only this host's libvirt or its leases may tell. */
     public boolean isKnownToCluster() {
-      return uuid.isPresent() || ha != Ha.OFF || (state != State.ACTIVE && state != State.STOPPED);
+      return switch (state) {
+        case ACTIVE -> false;
+        case STOPPED, DISK_UNAVAILABLE -> uuid.isPresent() || ha != Ha.OFF;
+        default -> true;
+      };
     }
 
     /** Returns this guest with another cause. */

@@ -45,7 +45,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
@@ -486,10 +485,10 @@ public final class ClusterOverview {
 
   /** Returns the notice of a drain, which names the guests that still run on that host. */
   static Problem drain(String host, List<Guest> guests) {
-    Set<Guest.State> live = Set.of(Guest.State.RUNNING, Guest.State.PAUSED, Guest.State.ACTIVE);
+
     HolderNames staying = new HolderNames();
     guests.stream()
-        .filter(it -> it.host().equals(host) && live.contains(it.state()))
+        .filter(it -> it.host().equals(host) && it.hasProcess())
         .forEach(it -> staying.addGuest(it.name()));
     Problem drain = ProblemKind.HOST_DRAINED.problem().with(Field.HOST, host);
     return staying.isEmpty()
