@@ -128,7 +128,7 @@ final class CommandKnowledge implements HostKnowledge {
       return verdict;
     }
     return host.directory().isDefault()
-        ? HostVerdict.ofLocalRuns(localDisks)
+        ? HostVerdict.ofLocalRuns(host, localDisks)
         : HostVerdict.ofRuns(runs, store.hosts());
   }
 }

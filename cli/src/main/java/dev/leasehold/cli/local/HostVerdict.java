@@ -10,6 +10,8 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.disk.OwnDirectory;
+import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.libvirt.check.LockSocket;
 import dev.leasehold.report.ProblemText;
@@ -35,6 +37,9 @@ import java.util.stream.Stream;
  */
 record HostVerdict(LeaseUsage usage, List<Problem> problems) {
   static final HostVerdict WITHOUT_DAEMON = new HostVerdict(LeaseUsage.WITHOUT_DAEMON, List.of());
+
+  private static final String SET_UP =
+      "run \"leasehold setup DIRECTORY\" with a directory that all hosts share";
 
   private static final HostVerdict NO_DAEMON =
       failing(
@@ -124,7 +129,7 @@ record HostVerdict(LeaseUsage usage, List<Problem> problems) {
         failing(
             ProblemKind.DAEMON_DOWN,
             guests.describe("runs", "run") + " without leases, because this host is not set up",
-            "run \"leasehold setup DIRECTORY\" with a directory that all hosts share"));
+            SET_UP));
   }
 
   /**
@@ -140,7 +145,16 @@ record HostVerdict(LeaseUsage usage, List<Problem> problems) {
   }
 
   /** The verdict on the {@code leasehold run} processes that use no lease directory. */
-  static HostVerdict ofLocalRuns(List<LeaseLine> disks) {
+  static HostVerdict ofLocalRuns(LocalHost host, List<LeaseLine> disks) {
+    // Only for root has the command looked for the configuration of a daemon.
+    boolean lacksSetup =
+        host.daemon() instanceof DaemonAnswer.Absent
+            && OwnDirectory.isRoot()
+            && !StateDirectory.isNamed();
+    if (disks.isEmpty() && lacksSetup) {
+      return healthy(
+          false, "this host is not set up, so its guests would have no leases; " + SET_UP);
+    }
     return disks.isEmpty()
         ? healthy(false, "no \"leasehold run\" uses a disk of this machine now")
         : healthy(true, "protected from other starts on this host: what \"leasehold run\" uses");

@@ -4,9 +4,10 @@
 
 import { byId, draw, el, redraw } from "./dom.js";
 import { isAdmin, outputOf, spawn } from "./session.js";
-import { Pager, icon, name, note, onHost, prose } from "./widgets.js";
+import { Pager, button, count, icon, name, note, onHost, prose } from "./widgets.js";
 
 const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
 
 /** The command costs processor time, so it runs this long after a change, and otherwise rarely. */
 const AFTER_CHANGE_MS = 10_000;
@@ -15,6 +16,9 @@ const WITHOUT_CHANGE_MS = 5 * MINUTE_MS;
 const pager = new Pager(10, "events");
 const filter = byId("event-filter");
 filter.addEventListener("input", () => pager.turnTo(0));
+
+/** The keys of the messages whose events are shown. */
+const unfolded = new Set();
 
 let clusterEvents;
 let failure;
@@ -59,20 +63,46 @@ function allEvents(status) {
     .sort((a, b) => b.at - a.at);
 }
 
-function marker({ event, level }) {
+function marker({ event, level, facts }) {
   // The end of a problem has the level of that problem, but is good news.
-  if (event === "resolved") return icon("ok");
+  if (event === "resolved" || facts?.stage === "ended") return icon("ok");
   if (level === "error") return icon("bad");
   return level === "warning" ? icon("warn") : el("span", { class: "dot" });
+}
+
+/** Moves the events of an incident's problems under the nearest message about that incident. */
+function nested(events) {
+  const messages = Map.groupBy(events.filter(it => it.event === "incident"), it => it.facts.id);
+  const top = [];
+  for (const event of events) {
+    const distance = message => Math.abs(message.at - event.at);
+    const parent = messages.get(event.facts?.incident)?.reduce((a, b) => (distance(b) < distance(a) ? b : a));
+    if (parent && distance(parent) < HOUR_MS) (parent.below ??= []).push(event);
+    else top.push(event);
+  }
+  return top;
+}
+
+function toggle(key) {
+  if (!unfolded.delete(key)) unfolded.add(key);
+  redraw();
 }
 
 function timeline(events, status) {
   const date = event => onHost(event.time, status);
   const days = Map.groupBy(events, event => date(event).toLocaleDateString("en-GB", { dateStyle: "full", timeZone: "UTC" }));
-  const entry = event => el("li", { "data-key": event.time },
-    el("time", { class: "soft", datetime: event.time }, date(event).toISOString().slice(11, 19)),
-    marker(event),
-    el("p", {}, clusterEvents && el("span", { class: "chip soft" }, name(event.host)), prose(event.words)));
+  const entry = event => {
+    const key = `${event.time} ${event.host} ${event.facts?.id}`;
+    const isOpen = unfolded.has(key);
+    return el("li", { "data-key": key },
+      el("time", { class: "soft", datetime: event.time }, date(event).toISOString().slice(11, 19)),
+      marker(event),
+      el("div", {},
+        el("p", {}, clusterEvents && el("span", { class: "chip soft" }, name(event.host)), prose(event.words), " ",
+          event.below && button("unfold", `${isOpen ? "Hide" : "Show"} ${count(event.below.length, "event")}`,
+            () => toggle(key), { class: "link", "aria-expanded": String(isOpen) })),
+        isOpen && event.below && el("ol", { class: "timeline" }, event.below.map(entry))));
+  };
   return [...days].map(([day, ofDay]) => [el("h3", {}, day), el("ol", { class: "timeline" }, ofDay.map(entry))]);
 }
 
@@ -82,8 +112,9 @@ export function drawHistory(status) {
     dueAt = 0;
   }
   const text = filter.value.trim().toLowerCase();
-  const [shown, pages] = pager.split(allEvents(status)
-    .filter(event => `${event.host} ${event.words}`.toLowerCase().includes(text)));
+  const events = allEvents(status);
+  const [shown, pages] = pager.split(
+    text ? events.filter(event => `${event.host} ${event.words}`.toLowerCase().includes(text)) : nested(events));
   draw(byId("events"),
     shown.length ? timeline(shown, status) : el("p", { class: "empty" }, "No events to show."),
     pages,

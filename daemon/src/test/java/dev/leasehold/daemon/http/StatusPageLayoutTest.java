@@ -256,6 +256,32 @@ class StatusPageLayoutTest {
   }
 
   @Test
+  void theHistoryFoldsTheEventsOfAnIncidentAndNoOthers() throws Exception {
+    addEvent("incident", "kvm9 has gone", "id", "host kvm9");
+    addEvent("problem", "a consequence", "incident", "host kvm9");
+    addEvent("problem", "something else", "incident", "storage");
+    open();
+    String history = all("#events", "innerText");
+    assertThat(browser.value(history))
+        .contains("kvm9 has gone", "something else")
+        .doesNotContain("a consequence");
+
+    click("[data-action=unfold]");
+    assertThat(browser.value(all(".timeline .timeline", "innerText"))).contains("a consequence");
+  }
+
+  private void addEvent(String event, String words, String fact, String value) {
+    state
+        .withArray("/page/events")
+        .addObject()
+        .put("time", "2026-11-22T11:03:00Z")
+        .put("event", event)
+        .put("words", words)
+        .putObject("facts")
+        .put(fact, value);
+  }
+
+  @Test
   void aHostIsDrainedOnlyIfNothingRunsThere() throws Exception {
     state.withArray("/problems").addObject().put("kind", "host_drained").put("host", "kvm1");
     open();
