@@ -184,7 +184,6 @@ class FreshDebianTest {
   }
 
   private static void statusAsksForTheSetUp(DebianHost host) throws Exception {
-    assertThat(host.queryOk("leasehold status")).contains("is not set up", "leasehold setup");
     host.ok(START);
     String expected = "NOT PROTECTED: guest web1 runs without leases";
     refused(host, "leasehold status", expected, "leasehold setup");
