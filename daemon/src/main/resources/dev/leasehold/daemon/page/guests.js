@@ -84,7 +84,7 @@ function actions({ sealed: guest, state, isAway }, open) {
 
 function table(rows, status, open) {
   const hasHa = status.report.guests.some(guest => guest.uuid);
-  const titles = ["Guest", "State", "Host", hasHa && "HA", "Memory", "Uptime on host"].filter(Boolean);
+  const titles = ["Guest", "State", "Host", hasHa && "HA", "Memory", "Uptime"].filter(Boolean);
   const body = row => el("tbody", { "data-key": row.sealed?.uuid ?? `${row.host} ${row.name}` },
     el("tr", { "data-guest": row.name },
       el("th", { scope: "row" }, linkedName(row, status)),
