@@ -61,14 +61,14 @@ class StatusVerdictTest {
       Cli dead = box.start(status(box, "--no-wait")).expect(1);
       assertThat(first(dead.out()))
           .startsWith("NOT PROTECTED: the daemon does not run, but guests db2 and web1 do: ")
-          .containsPattern(CLOCK)
-          .endsWith(": systemctl start leasehold");
+          .containsPattern(CLOCK);
+      assertThat(dead.out()).contains(": systemctl start leasehold\n");
       Cli alarm = box.start(status(box, "--monitor")).expect(2);
       assertThat(alarm.out()).startsWith("LEASEHOLD CRITICAL - NOT PROTECTED: ").hasLineCount(1);
       Cli json = box.start(status(box, "--json", "--no-wait")).expect(1);
       Map<?, ?> verdict = (Map<?, ?>) ((Map<?, ?>) JsonReader.read(json.out())).get("verdict");
       assertThat(verdict.get("level")).isEqualTo("critical");
-      assertThat((String) verdict.get("words")).endsWith("systemctl start leasehold");
+      assertThat(json.out()).containsPattern("\"action\": \".*systemctl start leasehold\"");
 
       Cli check = box.start("check", "--config", "" + host.configuration()).expect(78);
       assertThat(check.out())
@@ -90,10 +90,11 @@ class StatusVerdictTest {
       GuestHost two = GuestHost.of(machine, "watchdog = \"none\"", "host_id = 1");
       two.daemon();
       String what = "host id 1 of lockspace __LIBVIRT__DISKS__ is in use by host kvm1";
-      assertThat(first(verdict(machine, "host id 1 of the lease store is in use by host kvm1")))
+      String refused = verdict(machine, "host id 1 of the lease store is in use by host kvm1");
+      assertThat(first(refused))
           .doesNotContain("__LIBVIRT__DISKS__", "generation")
-          .startsWith("NOT PROTECTED: no guest can be started: ")
-          .endsWith("; give this host another host id, or stop the other host");
+          .startsWith("NOT PROTECTED: no guest can be started: ");
+      assertThat(refused).contains("; give this host another host id, or stop the other host\n");
       machine.pollUntil(
           out ->
               out.contains("warning  daemon: no guest can be started: ")
@@ -117,9 +118,9 @@ class StatusVerdictTest {
       GuestHost host = GuestHost.of(box, "watchdog_device = \"/dev/none\"");
       host.daemon();
       assertThat(host.start("web1", host.process(), box.disk("a.img"))).isEmpty();
-      assertThat(first(verdict(box, "WATCHDOG")))
+      assertThat(verdict(box, "WATCHDOG"))
           .startsWith("protected, but NO WATCHDOG resets this host if ")
-          .endsWith("; load a driver: modprobe softdog");
+          .contains("; load a driver: modprobe softdog\n");
       box.pollUntilResult(out -> out.startsWith("protected, but"), status(box)).expect(0);
       box.pollUntilResult(out -> out.contains("WARNING"), status(box, "--monitor")).expect(1);
     }
@@ -167,9 +168,9 @@ class StatusVerdictTest {
       try (FileChannel file = FileChannel.open(box.lockspace(), StandardOpenOption.WRITE)) {
         file.write(ByteBuffer.wrap(lockspace));
       }
-      assertThat(first(verdict(box, "protected, but")))
+      assertThat(verdict(box, "protected, but"))
           .containsPattern("protected, but guest web1 was stopped at " + CLOCK)
-          .endsWith("; start it again");
+          .contains("; start it again\n");
       String[] ask = {"why", "web1", "--lease-dir", "" + box.leases()};
       Cli why = box.pollUntilResult(out -> out.startsWith("guest web1 was stopped"), ask).expect(0);
       assertThat(why.out())
