@@ -57,6 +57,7 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -329,11 +330,14 @@ final class Daemon {
     while (!ended.isDone()) {
       try {
         Report raw = report(context.recovery(), registry);
-        context.problems().update(survey.join().problems(raw), it -> mayPersist(it, raw, context));
+        List<Problem> found = survey.join().problems(raw);
+        context.problems().update(found, it -> mayPersist(it, raw, context));
+        context.events().incidents().update(raw.withProblems(context.problems().shown(found)));
       } catch (RuntimeException | Error e) {
         taskFailed("problems", e);
         Problem blind = ProblemKind.SERVICE_UNAVAILABLE.problem().because("internal error: " + e);
         context.problems().begin(blind.with(Problem.Field.SERVICE, "alarms"));
+        context.events().incidents().update();
       }
       // The other polls wait for multiples of their intervals too, so the daemon wakes only once.
       long late = Math.floorMod(context.clock().bootNanos(), PROBLEMS_INTERVAL.toNanos());
@@ -362,7 +366,7 @@ final class Daemon {
         .watchdogOff()
         .filter(_ -> !recovery.watchdog().protects())
         .ifPresent(report::watchdogOff);
-    problems.problems().forEach(report::addProblem);
+    problems.report(report);
     recovery
         .fault()
         .map(ProblemKind.JOURNAL_UNWRITABLE.problem()::because)

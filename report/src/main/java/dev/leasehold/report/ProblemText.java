@@ -95,7 +95,9 @@ public final class ProblemText {
       if (problem.kind() != ProblemKind.GUEST_WITHOUT_LEASES) {
         lines.add(new Line(problem, oneLine(sentence(problem))));
       } else if (problem.equals(withoutLeases.getFirst())) {
-        lines.add(new Line(problem, withoutLeases(withoutLeases).sentence()));
+        lines.add(
+            new Line(
+                problem, oneLine(reportedBy(problem) + withoutLeases(withoutLeases).sentence())));
       }
     }
     return lines;
@@ -513,6 +515,10 @@ public final class ProblemText {
 
   /** Says that a problem has ended. It needs only the kind and the fields of the subject. */
   public static String end(Problem problem) {
+    return reportedBy(problem) + endOfKind(problem);
+  }
+
+  private static String endOfKind(Problem problem) {
     String subject = problem.subject();
     String in = subject.isEmpty() ? "" : " in " + subject;
     String lockspace = problem.get(Field.LOCKSPACE);

@@ -61,6 +61,7 @@ public final class EventLog implements LeaseListener {
   private final Clock clock;
   private final BiConsumer<System.Logger.Level, String> log;
   private final ProblemTracker problems;
+  private final IncidentTracker incidents;
   private final HostAlarms hosts;
   private final Map<String, Long> counts = new HashMap<>();
   private final Deque<DaemonEvent> last = new ArrayDeque<>();
@@ -83,6 +84,7 @@ public final class EventLog implements LeaseListener {
     this.clock = clock;
     this.log = log;
     this.problems = new ProblemTracker(this, clock);
+    this.incidents = new IncidentTracker(this, clock);
     this.hosts =
         new HostAlarms(
             this,
@@ -95,6 +97,11 @@ public final class EventLog implements LeaseListener {
     return problems;
   }
 
+  /** Returns the tracker that records the messages of incidents in this log. */
+  public IncidentTracker incidents() {
+    return incidents;
+  }
+
   /** Returns the alarms about other hosts. */
   public HostAlarms hosts() {
     return hosts;
@@ -105,6 +112,7 @@ public final class EventLog implements LeaseListener {
     before.forEach(this::remember);
     before.forEach(hosts::resume);
     problems.resume(before);
+    incidents.resume(before);
   }
 
   /** Forwards all further events to this queue, too. */
@@ -115,6 +123,7 @@ public final class EventLog implements LeaseListener {
   /** Forwards further events to {@code notify_command}, with a queue of this capacity. */
   public void notifyBy(Notifier sender, int capacity) {
     notifier = Optional.of(sender);
+    sender.onDelivery(incidents::delivered);
     notifications =
         Optional.of(new SlowQueue<>("leasehold-notify", capacity, Notifier::wants, sender));
     notifications.ifPresent(this::handTo);
@@ -145,6 +154,8 @@ public final class EventLog implements LeaseListener {
 
   /** Waits until all events are delivered, but no longer than {@code limit} for each queue. */
   public void flush(Duration limit) {
+    incidents.update(); // A problem may have begun since the last poll.
+
     queues.forEach(queue -> queue.flush(limit));
     marks.ifPresent(queue -> queue.flush(limit));
   }
@@ -162,7 +173,9 @@ public final class EventLog implements LeaseListener {
 
   /** Records an event that has happened now. */
   public void add(EventName name, Name lockspace, Map<String, Object> facts, String message) {
-    add(name.text(), lockspace.toString(), facts, message);
+    Map<String, Object> all = new LinkedHashMap<>(facts);
+    incidents.incidentOf(name, lockspace, facts).ifPresent(id -> all.put(DaemonEvent.INCIDENT, id));
+    add(name.text(), lockspace.toString(), all, message);
   }
 
   synchronized void add(String name, String lockspace, Map<String, Object> facts, String message) {
@@ -402,6 +415,10 @@ public final class EventLog implements LeaseListener {
   @Override
   public void holderStopped(Name lockspace, HolderSnapshot holder, String action) {
     Map<String, Object> who = Facts.holder(holder.process().pid(), holder.label());
+    Problem lost = problemIn(lockspace, ProblemKind.LEASE_LOST);
+    if (problems.isOpen(lost)) {
+      who.put(DaemonEvent.INCIDENT, incidents.idOf(lost));
+    }
     addUnlessRepeated(EventName.HOLDER_KILLED, lockspace, who, Facts.message(holder, action));
   }
 

@@ -44,6 +44,7 @@ public final class Facts {
           Field.VALUE,
           Field.PID,
           Field.HALT,
+          Field.REPORTED_BY,
           Field.SINCE);
 
   private Facts() {}
@@ -66,10 +67,14 @@ public final class Facts {
     return facts;
   }
 
-  /** Returns the problem that an event has begun; empty if this version does not know its kind. */
+  /**
+   * Returns the problem, or the cause of the incident, that an event is about; empty if this
+   * version does not know its kind.
+   */
   static Optional<Problem> problem(DaemonEvent event) {
     Map<Field, String> fields = new EnumMap<>(Field.class);
     RECORDED.forEach(field -> fields.put(field, event.fact(text(field))));
+    fields.values().removeIf(String::isEmpty);
     fields.put(Field.LOCKSPACE, event.lockspace());
     Severity severity =
         Stream.of(Severity.values())
@@ -77,7 +82,7 @@ public final class Facts {
             .findFirst()
             .orElse(Severity.WARNING);
     return Stream.of(ProblemKind.values())
-        .filter(event::is)
+        .filter(kind -> kind.text().equals(event.topic()))
         .findFirst()
         .map(kind -> new Problem(kind, severity, fields));
   }

@@ -203,7 +203,7 @@ public final class HostAlarms {
     }
   }
 
-  /** The event has the key of the host's problem, so that the end of that problem closes both. */
+  /** The event is about the host's incident, so that the end of that incident closes both. */
   private void recordGone(Name lockspace, HostView host, Optional<Problem> before) {
     Optional<String> fencer = HostNames.fencer(host.ownerName());
     Optional<HostView> successor = successor(lockspace, host);
@@ -214,7 +214,7 @@ public final class HostAlarms {
             : HostNames.displayName(host.ownerName());
     Map<String, Object> facts = Facts.host(host.hostId(), host.generation(), name);
     fencer.ifPresent(by -> facts.put("by", by));
-    before.ifPresent(it -> facts.put(DaemonEvent.ABOUT, ProblemRules.key(it)));
+    before.ifPresent(it -> facts.put(DaemonEvent.ABOUT, events.incidents().idOf(it)));
     String id = "host id " + host.hostId();
     String who = name.isEmpty() ? id : "host %s (%s)".formatted(name, id);
     if (fencer.isPresent()) {

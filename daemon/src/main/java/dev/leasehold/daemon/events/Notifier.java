@@ -64,6 +64,8 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
 
   private volatile Consumer<DaemonEvent> caughtUp = _ -> {};
 
+  private volatile Consumer<DaemonEvent> delivered = _ -> {};
+
   private Duration pause = FIRST_PAUSE;
   private volatile Optional<Problem> problem = Optional.empty();
 
@@ -88,6 +90,11 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
    */
   void resume(Consumer<DaemonEvent> listener) {
     caughtUp = listener;
+  }
+
+  /** Sets the listener for each event that the command has taken. It must not block. */
+  void onDelivery(Consumer<DaemonEvent> listener) {
+    delivered = listener;
   }
 
   /**
@@ -155,7 +162,7 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
         unsent.putLast(subject, events);
         return false;
       }
-      events.removeFirst();
+      delivered.accept(events.removeFirst());
       undelivered = 0;
     }
     if (unsent.isEmpty()) {
@@ -219,7 +226,7 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
         "LEASEHOLD_LEVEL",
         event.isGoodNews() ? "ok" : event.level().getName().toLowerCase(Locale.ROOT),
         "LEASEHOLD_ABOUT",
-        event.about(),
+        event.isOfIncident() ? event.fact(DaemonEvent.INCIDENT) : event.about(),
         "LEASEHOLD_HOST",
         host,
         "LEASEHOLD_TEXT",

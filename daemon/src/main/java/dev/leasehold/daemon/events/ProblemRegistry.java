@@ -9,6 +9,7 @@ import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.report.Report;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -88,6 +89,12 @@ public final class ProblemRegistry implements LeaseListener {
   @Override
   public void gone(Name lockspace) {
     open.keySet().removeIf(about -> about.startsWith(lossIn(lockspace)));
+  }
+
+  /** Adds the problems that are not over to a report, and the incidents that have ended lately. */
+  public void report(Report.Builder report) {
+    problems().forEach(report::addProblem);
+    events.incidents().report(report);
   }
 
   /** The problems that are not over. */

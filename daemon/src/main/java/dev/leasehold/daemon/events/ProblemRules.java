@@ -92,6 +92,19 @@ public final class ProblemRules {
     };
   }
 
+  /**
+   * Whether the other hosts learn of a problem only from this host's bulletin. They see the state
+   * of this host's lease by themselves, and another lockspace does not concern them.
+   */
+  static boolean isPublished(Problem problem) {
+    return StoreAddress.isStore(lockspace(problem))
+        && switch (problem.kind()) {
+          case DUPLICATE_UUID, NAMESAKE, NAMESAKE_HAS_RUN, HOST_IGNORES_LEASE, FENCE_FAILED -> true;
+          case NOT_READY, LIBVIRT_UNPROTECTED, LATE_WRITES, HOLDER_STUCK, GUESTS_STOPPED -> false;
+          default -> !problem.kind().isOfCluster() && !isOfHostLease(problem.kind());
+        };
+  }
+
   /** Whether only a host that renews its lease can find that a problem of this kind has ended. */
   static boolean needsStorage(ProblemKind kind) {
     return switch (kind) {
@@ -128,7 +141,8 @@ public final class ProblemRules {
     String lockspace = lockspace(problem);
     return problem.kind().text()
         + (subject.isEmpty() ? "" : " " + subject.replace('\n', ' '))
-        + (StoreAddress.isStore(lockspace) ? "" : " in " + lockspace);
+        + (StoreAddress.isStore(lockspace) ? "" : " in " + lockspace)
+        + problem.reporter().map(" on "::concat).orElse("");
   }
 
   /** Returns the name of a problem's lockspace, which is that of the lease store by default. */

@@ -68,6 +68,8 @@ public final class ProblemTracker {
   /** The wait for inherited problems counts from the first poll, however long the start took. */
   private boolean hasPolled;
 
+  private long polledAt;
+
   /** One problem from its beginning to its end. Times are nanoseconds of the boot-time clock. */
   private static final class Course {
     private final Instant since;
@@ -76,6 +78,15 @@ public final class ProblemTracker {
 
     /** Whether only an earlier daemon has found the problem. */
     private boolean isInherited;
+
+    /** When the problem was last found. */
+    private long foundAt;
+
+    /** The text that was given to {@link #begin}, until a poll has found the problem. */
+    private Optional<String> message = Optional.empty();
+
+    /** The id of the incident in which the problem was recorded. */
+    private String incident = "";
 
     private boolean isRecorded;
     private boolean wasNotified;
@@ -151,13 +162,14 @@ public final class ProblemTracker {
   synchronized void resume(List<DaemonEvent> before) {
     for (DaemonEvent event : DaemonEvent.unresolved(before)) {
       Optional<Problem> problem = Facts.problem(event);
-      if (problem.isPresent()) {
+      if (problem.isPresent() && !event.isOfIncident()) {
         Course course = follow(problem.get());
         course.isInherited = true;
         course.isRecorded = true;
+        course.incident = event.fact(DaemonEvent.INCIDENT);
         course.notifiedExtent = ProblemRules.extent(problem.get());
-        course.wasNotified = event.notifies();
-        course.notified = event.notifies() ? problem.get().severity() : Severity.NOTICE;
+        course.wasNotified = event.isUrgent();
+        course.notified = event.isUrgent() ? problem.get().severity() : Severity.NOTICE;
       }
     }
   }
@@ -172,7 +184,9 @@ public final class ProblemTracker {
 
   /** Like {@link #begin(Problem)}, for a caller that knows more than the problem's fields say. */
   public synchronized void begin(Problem problem, String message) {
-    announce(follow(marked(List.of(problem)).getFirst()), () -> message);
+    Course course = follow(marked(List.of(problem)).getFirst());
+    course.message = Optional.of(message);
+    announce(course, () -> message);
   }
 
   /** Like {@link #begin(Problem)}, but a new cause of an open problem counts as its worsening. */
@@ -183,6 +197,36 @@ public final class ProblemTracker {
         .ifPresent(course -> course.notified = Severity.NOTICE);
     begin(problem);
     current(problem).orElseThrow().cause = Optional.of(problem.get(Field.CAUSE));
+  }
+
+  /**
+   * A problem that has outlasted its grace, and has not ended.
+   *
+   * @param problem as it is now. It is a mere notice while it is not found, but may come back
+   * @param asAnnounced the problem without any worsening that has yet to outlast its grace
+   * @param message the text that was given to {@link #begin}, if no poll has found the problem
+   */
+  record Announced(Problem problem, Problem asAnnounced, Optional<String> message) {}
+
+  synchronized List<Announced> announced() {
+    List<Announced> all = new ArrayList<>();
+    for (Course course : courses.values()) {
+      if (!course.hasEnded && (course.wasNotified || course.problem.isMuted())) {
+        boolean isFound =
+            !course.isInherited
+                && clock.bootNanos() - course.foundAt < FIRST_HOLD.toNanos()
+                && (course.message.isPresent() || course.foundAt >= polledAt);
+        Problem problem = course.problem.noticeIf(!isFound);
+        Problem told =
+            problem.withSeverity(Collections.min(List.of(problem.severity(), course.notified)));
+        all.add(
+            new Announced(
+                problem,
+                course.isExceededBy(told) ? told.with(Field.VALUE, course.notifiedExtent) : told,
+                course.message));
+      }
+    }
+    return all;
   }
 
   boolean isDaemonNew() {
@@ -226,6 +270,7 @@ public final class ProblemTracker {
 
   private synchronized void advance(Map<String, Problem> found, Set<String> undecided) {
     long now = clock.bootNanos();
+    polledAt = now;
     for (Problem problem : found.values()) {
       Course course = follow(problem);
       if (clock.bootNanos() - course.risenAt
@@ -274,6 +319,8 @@ public final class ProblemTracker {
       course.notified = Severity.NOTICE; // The problem is notified anew when its mute ends.
     }
     course.problem = problem;
+    course.foundAt = now;
+    course.message = Optional.empty();
     course.isInherited = false;
     course.endsAt = now + (course.isRecorded ? course.hold : FIRST_HOLD).toNanos();
     return course;
@@ -330,6 +377,12 @@ public final class ProblemTracker {
     Map<String, Object> facts = Facts.of(problem.with(Field.SINCE, course.since));
     facts.putAll(state);
     facts.put(DaemonEvent.ABOUT, ProblemRules.key(problem));
+    if (!course.hasEnded) {
+      course.incident = events.incidents().idOf(problem);
+    }
+    if (course.wasNotified && !course.incident.isEmpty()) {
+      facts.put(DaemonEvent.INCIDENT, course.incident);
+    }
     events.add(name, ProblemRules.lockspace(problem), facts, message);
   }
 

@@ -9,6 +9,7 @@ import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.daemon.events.HostAlarms;
 import dev.leasehold.daemon.failover.UnrecordedGuests.HostList;
+import dev.leasehold.daemon.events.Peers;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
@@ -162,6 +163,30 @@ public final class ClusterOverview {
 
   private Optional<LockspaceView> lockspace() {
     return manager.lockspaces().find(FailoverService.LOCKSPACE);
+  }
+
+  /** Returns the other hosts with their alarms; empty while this host cannot read their offers. */
+  Optional<Peers> peers() {
+    return scheduler
+        .lastSnapshot()
+        .filter(it -> !it.keys().isEmpty())
+        .map(
+            cluster ->
+                new Peers(
+                    ports.settings().name(),
+                    cluster.facts().offers().stream()
+                        .filter(this::isOfOtherHost)
+                        .map(
+                            it ->
+                                new Peers.Peer(
+                                    it.host(),
+                                    cluster.hosts().liveness(it.member()).isGone(),
+                                    it.bulletin().alarms()))
+                        .toList()));
+  }
+
+  private boolean isOfOtherHost(Offer offer) {
+    return !offer.machine().equals(ports.settings().machine());
   }
 
   /** Whether a problem of the cluster may last although the report lacks it. */
@@ -457,6 +482,9 @@ public final class ClusterOverview {
     FailoverFacts facts = cluster.facts();
     List<String> away = inMaintenance(cluster);
     for (Offer host : facts.liveOffers()) {
+      host.bulletin().alarms().problemsOf(host.host()).stream()
+          .filter(it -> isOfOtherHost(host) && it.severity() != Problem.Severity.NOTICE)
+          .forEach(report::addProblem);
       for (String link : host.verdicts().deadLinks()) {
         report.addProblem(
             ProblemKind.NO_CARRIER

@@ -273,7 +273,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
           () -> {
             if (!retired) {
               FailoverOutlook checked = outlook.orElseThrow();
-              PublishedAlarms alarms = PublishedAlarms.NONE;
+              PublishedAlarms alarms = context.events().incidents().published();
               offers
                   .orElseThrow()
                   .update(
@@ -291,6 +291,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
         () -> {
           Optional<FailoverFacts> before = scheduler.lastSnapshot().map(ClusterSnapshot::facts);
           scheduler.readCluster();
+          shown.peers().ifPresent(context.events().incidents()::setPeers);
           scheduler
               .lastSnapshot()
               .filter(now -> before.filter(now.facts()::hasSameGuestsAndPolicies).isEmpty())

@@ -16,8 +16,8 @@ import java.util.stream.Stream;
  * One event of the daemon: something that has happened at one moment, or the beginning, the
  * worsening or the end of a {@code Problem}.
  *
- * @param name the text of an {@link EventName} or of a {@link ProblemKind}, or {@link #RESOLVED}.
- *     Other versions of the daemon have written other names, too
+ * @param name the text of an {@link EventName} or of a {@link ProblemKind}, {@link #RESOLVED} or
+ *     {@link #INCIDENT}. Other versions of the daemon have written other names, too
  * @param lockspace the name of the lockspace; {@code -} if the event is not about one
  * @param facts the event's fields, texts and numbers, in the order in which they are written
  * @param message a sentence for people, which needs nothing else to be understood
@@ -38,6 +38,17 @@ public record DaemonEvent(
 
   /** The fact that has the key of a problem, which is the same for its beginning and its end. */
   public static final String ABOUT = "about";
+
+  /**
+   * The name of the messages of an incident, and the fact that has the id of an event's incident.
+   */
+  public static final String INCIDENT = "incident";
+
+  /** The fact that says whether an incident has begun, is worse, has settled, or is over. */
+  public static final String STAGE = "stage";
+
+  /** The last stage of an incident. */
+  public static final String OVER = "over";
 
   private static final String EVENT = "event";
   private static final String LOCKSPACE = "lockspace";
@@ -71,9 +82,9 @@ public record DaemonEvent(
     return name.equals(kind.text());
   }
 
-  /** Whether a problem has ended with this event. */
+  /** Whether a problem or an incident has ended with this event. */
   public boolean isEnd() {
-    return name.equals(RESOLVED);
+    return name.equals(RESOLVED) || (isOfIncident() && fact(STAGE).equals(OVER));
   }
 
   /** Whether this event says that something is in order again. */
@@ -81,9 +92,11 @@ public record DaemonEvent(
     return isEnd() || is(EventName.GUEST_RESTARTED) || is(EventName.GUEST_PROTECTED);
   }
 
-  /** Returns the event's name, or the kind of the problem that it ends. */
+  /**
+   * Returns the event's name, or the kind of the problem that has ended or has caused the incident.
+   */
   public String topic() {
-    return isEnd() ? fact(PROBLEM) : name;
+    return isEnd() || isOfIncident() ? fact(PROBLEM) : name;
   }
 
   /** Returns the text of a fact, or an empty text if the event does not have that fact. */
@@ -109,9 +122,22 @@ public record DaemonEvent(
     return Stream.of(EventName.values()).filter(this::is).findFirst();
   }
 
-  /** Whether the event is passed to {@code notify_command}. */
-  public boolean notifies() {
+  /** Whether an administrator has to learn of this event. */
+  public boolean isUrgent() {
     return level() != System.Logger.Level.INFO;
+  }
+
+  /** Whether this event is one of the messages of an incident. */
+  public boolean isOfIncident() {
+    return name.equals(INCIDENT);
+  }
+
+  /**
+   * Whether the event is passed to {@code notify_command}. The messages of an incident stand for
+   * the events of its problems, and for the other events that belong to it.
+   */
+  public boolean notifies() {
+    return isUrgent() && (isOfIncident() || (moment().isPresent() && !facts.containsKey(INCIDENT)));
   }
 
   /**
@@ -119,6 +145,9 @@ public record DaemonEvent(
    * present state.
    */
   public String about() {
+    if (isOfIncident()) {
+      return INCIDENT + " " + fact(INCIDENT);
+    }
     return facts.containsKey(ABOUT) ? fact(ABOUT) : moment().map(this::subjectOf).orElse(name);
   }
 
@@ -140,8 +169,8 @@ public record DaemonEvent(
   }
 
   /**
-   * Returns one event for each problem that has begun and not ended: the last one that was
-   * notified, or else the first one.
+   * Returns one event for each problem and each incident that has begun and not ended. Of a
+   * problem, that is the last urgent event, or else the first one.
    *
    * @param events the events of one host, oldest first
    */
@@ -151,7 +180,10 @@ public record DaemonEvent(
       if (event.isEnd()) {
         open.remove(event.about());
       } else if (event.facts.containsKey(SEVERITY)) {
-        open.merge(event.about(), event, (earlier, later) -> later.notifies() ? later : earlier);
+        open.merge(
+            event.about(),
+            event,
+            (earlier, later) -> later.isUrgent() || later.isOfIncident() ? later : earlier);
       }
     }
     return List.copyOf(open.values());

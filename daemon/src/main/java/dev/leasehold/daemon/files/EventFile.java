@@ -83,7 +83,7 @@ public final class EventFile {
       } else {
         file.replace(String.join("", lines));
       }
-      if (event.notifies()) {
+      if (event.isUrgent()) {
         file.force(); // this host may be reset soon
       }
       complete = true;
@@ -109,7 +109,9 @@ public final class EventFile {
     while (size > MAX_CHARS / 2 && lines.size() > 1) {
       String line = lines.removeFirst();
       boolean isOpen =
-          event(line.stripTrailing()).filter(it -> it.notifies() && open.contains(it)).isPresent();
+          event(line.stripTrailing())
+              .filter(it -> (it.isUrgent() || it.isOfIncident()) && open.contains(it))
+              .isPresent();
       if (isOpen && line.length() <= room) {
         room -= line.length();
         spared.addFirst(line);

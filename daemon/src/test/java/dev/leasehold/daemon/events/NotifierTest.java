@@ -47,14 +47,23 @@ class NotifierTest {
   }
 
   private static DaemonEvent begin(String kind, String severity, String message, int minutesAgo) {
-    Map<String, Object> facts = Map.of(DaemonEvent.SEVERITY, severity, DaemonEvent.ABOUT, kind);
+    Map<String, Object> facts =
+        Map.of(
+            DaemonEvent.SEVERITY, severity, DaemonEvent.PROBLEM, kind, DaemonEvent.INCIDENT, kind);
     return new DaemonEvent(
-        Instant.now().minusSeconds(60L * minutesAgo), kind, "LS", facts, message);
+        Instant.now().minusSeconds(60L * minutesAgo), DaemonEvent.INCIDENT, "LS", facts, message);
   }
 
   private static DaemonEvent end(String kind) {
-    Map<String, Object> facts = Map.of(DaemonEvent.PROBLEM, kind, DaemonEvent.ABOUT, kind);
-    return new DaemonEvent(Instant.now(), DaemonEvent.RESOLVED, "LS", facts, "over");
+    Map<String, Object> facts =
+        Map.of(
+            DaemonEvent.PROBLEM,
+            kind,
+            DaemonEvent.INCIDENT,
+            kind,
+            DaemonEvent.STAGE,
+            DaemonEvent.OVER);
+    return new DaemonEvent(Instant.now(), DaemonEvent.INCIDENT, "LS", facts, "over");
   }
 
   /** Starts a daemon that finds these events in its file, and waits for its deliveries. */

@@ -64,7 +64,7 @@ class ProblemTrackerTest implements Clock {
 
   private List<String> notified() {
     return written.stream()
-        .filter(DaemonEvent::notifies)
+        .filter(DaemonEvent::isUrgent)
         .map(event -> event.isEnd() ? "ok" : event.fact(DaemonEvent.SEVERITY))
         .toList();
   }
@@ -141,7 +141,7 @@ class ProblemTrackerTest implements Clock {
     events.guestProtected("web2", "has it now");
     assertThat(events.last())
         .hasSize(2)
-        .filteredOn(DaemonEvent::notifies)
+        .filteredOn(DaemonEvent::isUrgent)
         .extracting(event -> event.fact("guest"))
         .containsExactly("web2");
   }
@@ -207,7 +207,7 @@ class ProblemTrackerTest implements Clock {
     poll(60, WARNING.withSeverity(Severity.NOTICE), muted);
     tracker = newDaemon();
     poll(60);
-    assertThat(written).hasSize(4).noneMatch(DaemonEvent::notifies);
+    assertThat(written).hasSize(4).noneMatch(DaemonEvent::isUrgent);
 
     poll(60, muted);
     poll(60, lacksLease("db"));

@@ -32,7 +32,7 @@ class SlowQueueTest {
         new SlowQueue<>(
             "test",
             CAPACITY,
-            DaemonEvent::notifies,
+            DaemonEvent::isUrgent,
             (event, leftOut) -> {
               begun.countDown();
               try {

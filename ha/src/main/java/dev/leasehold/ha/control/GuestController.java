@@ -940,15 +940,22 @@ final class GuestController {
   }
 
   private void reportNotAutostarted(GuestNote.Autostart due, String cause) {
-    ports
-        .daemon()
-        .report(
-            GuestEvent.of(
-                GuestEvent.Kind.AUTOSTART_SKIPPED,
-                uuid,
-                due.name(),
-                "guest %s has autostart enabled, but was not started here: %s"
-                    .formatted(due.name(), cause)));
+    GuestEvent event =
+        GuestEvent.of(
+            GuestEvent.Kind.AUTOSTART_SKIPPED,
+            uuid,
+            due.name(),
+            "guest %s has autostart enabled, but was not started here: %s"
+                .formatted(due.name(), cause));
+    Optional<String> elsewhere =
+        record()
+            .filter(
+                it ->
+                    !it.isForgotten()
+                        && it.run().end() == End.NONE
+                        && !it.run().machine().equals(ports.settings().machine()))
+            .map(it -> it.run().host());
+    ports.daemon().report(elsewhere.map(it -> event.with("host", it)).orElse(event));
   }
 
   // ---- the gate's side ----

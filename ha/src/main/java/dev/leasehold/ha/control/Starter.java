@@ -324,8 +324,9 @@ final class Starter {
           "if it keeps crashing, end the restarts with: leasehold ha %s off"
               .formatted(ShellWord.of(name)));
     }
-    GuestEvent event =
+    GuestEvent plain =
         GuestEvent.ofLost(GuestEvent.Kind.RESTARTED, lost, String.join("; ", clauses));
+    GuestEvent event = end == End.CRASHED ? plain.with("crashed", 1) : plain;
     ports.daemon().report(seconds.map(it -> event.with("down_seconds", it)).orElse(event));
   }
 

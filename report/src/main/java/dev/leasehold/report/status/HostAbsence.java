@@ -69,6 +69,13 @@ public record HostAbsence(String host, List<Problem> problems, List<Guest> guest
     return !select(it -> waits(it) && !isBlocked(it)).isEmpty() || !unfenced().isEmpty();
   }
 
+  /** Whether a guest stays down unless an administrator acts. */
+  public boolean needsAction() {
+    return !unfenced().isEmpty()
+        || !stayingDown().isEmpty()
+        || find(ProblemKind.FENCE_FAILED).isPresent();
+  }
+
   /** Whether the host has missed its heartbeats, but may still have its leases. */
   public boolean isUndecided() {
     return find(ProblemKind.HOST_SILENT).isPresent() && find(ProblemKind.HOST_OFFLINE).isEmpty();
@@ -106,7 +113,8 @@ public record HostAbsence(String host, List<Problem> problems, List<Guest> guest
         state() + (clauses.isEmpty() ? "" : "; ") + String.join("; ", clauses));
   }
 
-  private String state() {
+  /** Says what has happened to the host itself. */
+  public String state() {
     if (isBack()) {
       return host + " was down";
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
@@ -68,7 +69,7 @@ public final class Incidents {
     this.report = report;
     this.causes =
         problems.stream()
-            .filter(it -> it.get(Field.LOCKSPACE).isEmpty() && depth(it) < Integer.MAX_VALUE)
+            .filter(it -> isInStore(it) && depth(it) < Integer.MAX_VALUE)
             .sorted(Comparator.comparingInt(Incidents::depth))
             .toList();
   }
@@ -107,6 +108,27 @@ public final class Incidents {
         .toList();
   }
 
+  /** Returns the id of the incident to which a problem belongs, given the other problems. */
+  public static String idOf(Problem problem, List<Problem> others, Optional<Report> report) {
+    return new Incidents(others, report).idOf(problem);
+  }
+
+  /** Says what becomes of the guests of an incident's absent host, if records tell of them all. */
+  public static Optional<HostAbsence> absenceOf(Incident incident, Optional<Report> report) {
+    return absenceOf(incident.id(), incident.problems(), report);
+  }
+
+  private static Optional<HostAbsence> absenceOf(
+      String id, List<Problem> problems, Optional<Report> report) {
+    return hostOf(id)
+        .flatMap(
+            host ->
+                report
+                    .filter(Report::hasGuestRecords)
+                    .map(it -> new HostAbsence(host, problems, it.guests())))
+        .filter(HostAbsence::tellsAll);
+  }
+
   /** Returns the id of the incident in which a host is unresponsive or down. */
   public static String ofHost(String host) {
     return HOST + host;
@@ -115,11 +137,6 @@ public final class Incidents {
   /** Returns the host whose absence an incident is about; empty for any other incident. */
   public static Optional<String> hostOf(String id) {
     return id.startsWith(HOST) ? Optional.of(id.substring(HOST.length())) : Optional.empty();
-  }
-
-  /** Whether an incident is about storage that guests cannot use, while the lease store works. */
-  public static boolean isOfDisks(String id) {
-    return id.startsWith(DISKS);
   }
 
   /** Orders the kinds of causes, and gives the greatest number to a problem that is no cause. */
@@ -139,8 +156,13 @@ public final class Incidents {
     };
   }
 
+  private static boolean isInStore(Problem problem) {
+    String lockspace = problem.get(Field.LOCKSPACE);
+    return lockspace.isEmpty() || StoreAddress.isStore(lockspace);
+  }
+
   private String idOf(Problem problem) {
-    if (!problem.get(Field.LOCKSPACE).isEmpty()) {
+    if (!isInStore(problem)) {
       boolean isOfLease = OF_STORAGE.contains(problem.kind()) || followsLoss(problem.kind());
       return (isOfLease ? STORAGE : ownId(problem)) + " in " + problem.get(Field.LOCKSPACE);
     }
@@ -170,11 +192,19 @@ public final class Incidents {
       case LIBVIRT_UNPROTECTED, HOST_UNPROTECTED -> "libvirt on " + hostOf(problem);
       case GUEST_WITHOUT_LEASES -> kind.text() + " on " + hostOf(problem);
       case SETTINGS_PENDING, STORAGE_NEARLY_FULL, STORAGE_SPLIT, NO_ROOM_FOR_LEASES -> kind.text();
-      case OUTAGE_NOT_SURVIVED, STORAGE_UNSUITABLE -> id;
       default ->
-          kind.isOfCluster() || !problem.get(Field.GUEST).isEmpty()
+          isFoundByAll(kind) || !problem.get(Field.GUEST).isEmpty()
               ? id
               : (id + " on " + finder(problem)).strip();
+    };
+  }
+
+  /** Whether several hosts may find the same incident with a cause of this kind. */
+  public static boolean isFoundByAll(ProblemKind kind) {
+    return switch (kind) {
+      case SETTINGS_PENDING, STORAGE_NEARLY_FULL, STORAGE_SPLIT, NO_ROOM_FOR_LEASES -> true;
+      case OUTAGE_NOT_SURVIVED, STORAGE_UNSUITABLE, DISK_UNAVAILABLE -> true;
+      default -> kind.isOfCluster();
     };
   }
 
@@ -220,6 +250,9 @@ public final class Incidents {
   }
 
   private static boolean isOlder(Problem problem, Problem cause) {
+    if (OF_STORAGE.contains(cause.kind()) && cause.isAlarming() && !problem.isAlarming()) {
+      return false; // The loss of the leases comes long after the beginning of an outage.
+    }
     Optional<Instant> earliest = cause.time(Field.SINCE).map(it -> it.minus(DETECTION));
     return earliest.isPresent()
         && problem.time(Field.SINCE).filter(earliest.get()::isAfter).isPresent();
@@ -252,15 +285,11 @@ public final class Incidents {
    */
   private Incident describe(String id, List<Problem> urgentFirst) {
     List<Problem> problems =
-        urgentFirst.stream().sorted(Comparator.comparingInt(Incidents::depth)).toList();
-    Optional<HostAbsence> absence =
-        hostOf(id)
-            .flatMap(
-                host ->
-                    report
-                        .filter(Report::hasGuestRecords)
-                        .map(it -> new HostAbsence(host, problems, it.guests())))
-            .filter(HostAbsence::tellsAll);
+        urgentFirst.stream()
+            .filter(it -> !isEcho(it, urgentFirst))
+            .sorted(Comparator.comparingInt(Incidents::depth))
+            .toList();
+    Optional<HostAbsence> absence = absenceOf(id, problems, report);
     // Writes that nothing stops are worse than the outage that has caused them.
     Problem chief =
         problems.stream()
@@ -279,6 +308,17 @@ public final class Incidents {
         problems.stream().flatMap(it -> it.time(Field.SINCE).stream()).min(Instant::compareTo),
         Optional.empty(),
         problems);
+  }
+
+  /** Whether another host reports a problem that this host has found too. */
+  private static boolean isEcho(Problem problem, List<Problem> all) {
+    return problem.reporter().isPresent()
+        && all.stream()
+            .anyMatch(
+                it ->
+                    it.reporter().isEmpty()
+                        && it.kind() == problem.kind()
+                        && it.subject().equals(problem.subject()));
   }
 
   /** Whether a stopped guest may still write, and no watchdog ends that. */

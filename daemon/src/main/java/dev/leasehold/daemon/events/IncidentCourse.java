@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.events;
+
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.daemon.events.GuestOutages.Outage;
+import dev.leasehold.ha.record.PublishedAlarms.Message;
+import dev.leasehold.report.ProblemText;
+import dev.leasehold.report.status.Incident;
+import dev.leasehold.report.status.Incidents;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+
+/** What {@link IncidentTracker} remembers of one incident that lasts. Not thread-safe. */
+final class IncidentCourse {
+  /** A host that comes back quickly is found to have been away only after its guests' restarts. */
+  private static final Duration LOOK_BACK = Duration.ofMinutes(2);
+
+  final String id;
+
+  /** The keys of the problems that were the cause. The incident lasts while one of them is open. */
+  final Set<String> causes = new HashSet<>();
+
+  Instant since;
+  Problem cause = ProblemKind.OTHER.problem();
+
+  /** What the incident was said to be when it was last found. */
+  String summary = "";
+
+  /** The last message that this host has recorded. */
+  Optional<Message> last = Optional.empty();
+
+  /** Whether the end is worth a message even if the beginning has had none. */
+  boolean hasRestarts;
+
+  /** The step that waits for its message, and since when, in nanoseconds of the boot-time clock. */
+  int pendingStep;
+
+  long pendingSince;
+
+  /** When the incident was last as bad as its last message has said. */
+  long confirmedAt;
+
+  private final Instant foundAt;
+  private final Set<String> subjects = new HashSet<>();
+  private final Map<String, Outage> outages = new TreeMap<>();
+
+  IncidentCourse(String id, Instant since, Instant now, long nanos) {
+    this.id = id;
+    this.since = since;
+    this.foundAt = now;
+    this.confirmedAt = nanos;
+  }
+
+  int toldStep() {
+    return last.map(Message::step).orElse(0);
+  }
+
+  /** Notes the incident as a poll has found it. */
+  void follow(Incident incident) {
+    cause = incident.problems().getFirst();
+    summary = incident.summary();
+    causes.add(ProblemRules.key(cause));
+    since = incident.since().filter(since::isAfter).orElse(since);
+
+    for (Problem problem : incident.problems()) {
+      subjects.add(problem.get(Problem.Field.GUEST));
+    }
+  }
+
+  /** Keeps the outages of this incident's guests. A later outage does not replace an ended one. */
+  void follow(GuestOutages all) {
+    for (Outage outage : all.lastingUntil(hasRestarts ? foundAt.minus(LOOK_BACK) : foundAt)) {
+      boolean belongs =
+          id.equals(Incidents.STORAGE)
+              || Incidents.hostOf(id).equals(Optional.of(outage.host()))
+              || (cause.kind().isDowntime() && subjects.contains(outage.row().name()));
+      if (belongs) {
+        outages.merge(outage.row().name(), outage, (old, now) -> old.end().isPresent() ? old : now);
+      }
+    }
+  }
+
+  /**
+   * Returns the host that has found the incident on itself. Its messages need no detour, so it
+   * comes first. An incident that all hosts can find has no such host.
+   */
+  Optional<String> finder(String ownName) {
+    return Optional.of(cause.reporter().orElse(ownName))
+        .filter(_ -> ProblemRules.isPublished(cause) && !Incidents.isFoundByAll(cause.kind()));
+  }
+
+  boolean hasGuests() {
+    return !outages.isEmpty();
+  }
+
+  boolean awaitsGuests() {
+    return outages.values().stream().anyMatch(Outage::isAwaited);
+  }
+
+  /** Returns a text, followed by what has happened to each guest. */
+  String withGuests(String text) {
+    List<String> clauses = new ArrayList<>(List.of(text));
+    clauses.addAll(GuestOutages.describe(outages.values(), since));
+    return ProblemText.oneLine(String.join("; ", clauses));
+  }
+}
