@@ -146,13 +146,14 @@ public record ClusterHistory(List<ClusterHistory.Entry> entries, Optional<String
   ClusterHistory ofGuest(String guest) {
     List<Entry> found = new ArrayList<>();
     Optional<Instant> stopped = Optional.empty();
-    Map<String, Entry> problems = new HashMap<>();
-    for (Entry entry : entries) {
+    for (Entry entry : withoutEchoes()) {
       DaemonEvent event = entry.event;
       boolean isKilled =
           event.is(EventName.HOLDER_KILLED)
               && ("guest " + guest).equals(event.facts().get("holder"));
-      if (isKilled || entry.isGap() || guest.equals(event.facts().get("guest"))) {
+      if (isKilled
+          || entry.isGap()
+          || (guest.equals(event.facts().get("guest")) && !event.isOfIncident())) {
         if (isKilled || event.is(EventName.GUEST_CRASHED)) {
           stopped = Optional.of(event.at());
         } else if (event.is(EventName.GUEST_RESTARTED)) {
@@ -175,18 +176,44 @@ public record ClusterHistory(List<ClusterHistory.Entry> entries, Optional<String
   }
 
   /**
-   * Whether another host has just recorded the same beginning or end of a problem. All hosts see a
-   * problem of this kind, and their events would crowd out the others.
-   *
-   * @param last the last entry of each problem, which this method updates
+   * Returns the entries without those that repeat what another host has just recorded. All hosts
+   * see a host that dies, and their events would crowd out the others.
    */
-  private static boolean isEcho(Entry entry, ProblemKind kind, Map<String, Entry> last) {
-    String problem = entry.event.fact(DaemonEvent.ABOUT);
-    boolean isSeenByAll = entry.event.topic().equals(kind.text());
-    Entry before = problem.isEmpty() || !isSeenByAll ? null : last.put(problem, entry);
-    return before != null
-        && !before.host.equals(entry.host)
-        && before.event.isEnd() == entry.event.isEnd();
+  List<Entry> withoutEchoes() {
+    Map<String, Entry> last = new HashMap<>();
+    List<Entry> kept = new ArrayList<>();
+    for (Entry entry : entries) {
+      DaemonEvent event = entry.event;
+      Entry before = event.isSeenByAllHosts() ? last.get(event.topic() + event.about()) : null;
+      boolean isEcho =
+          before != null
+              && !before.host.equals(entry.host)
+              && before.event.isEnd() == event.isEnd()
+              && before.event.fact(DaemonEvent.STAGE).equals(event.fact(DaemonEvent.STAGE));
+      if (!isEcho && !(event.isOfIncident() && !event.isUrgent())) {
+        last.put(event.topic() + event.about(), entry);
+        kept.add(entry);
+      }
+    }
+    return kept;
+  }
+
+  /** Returns the entries that follow from an earlier entry: the first one of their incident. */
+  Set<Entry> consequences() {
+    Set<String> begun = new HashSet<>();
+    Set<Entry> consequences = new HashSet<>();
+    for (Entry entry : withoutEchoes()) {
+      String incident = entry.event.fact(DaemonEvent.INCIDENT);
+      if (entry.event.isOfIncident() && entry.event.isEnd()) {
+        begun.remove(incident);
+      } else if (!incident.isEmpty() && !entry.event.isOfIncident()) {
+        boolean isCause = !entry.event.isEnd() && begun.add(incident);
+        if (!isCause) {
+          consequences.add(entry);
+        }
+      }
+    }
+    return consequences;
   }
 
   /** The host that restarts a guest knows its downtime only if it was lost with its host. */

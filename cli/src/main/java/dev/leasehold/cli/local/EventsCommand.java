@@ -124,15 +124,27 @@ public final class EventsCommand extends Subcommand {
 
   private void print(List<ClusterHistory.Entry> entries, ClusterHistory all, Terminal terminal) {
     int width = all.entries().stream().mapToInt(it -> it.host().length()).max().orElse(0);
-    entries.forEach(it -> terminal.print((json ? Json.line(it.json()) : line(it, width)) + "\n"));
+    if (json) {
+      entries.forEach(it -> terminal.print(Json.line(it.json()) + "\n"));
+      return;
+    }
+    Set<ClusterHistory.Entry> shown = Set.copyOf(all.withoutEchoes());
+    Set<ClusterHistory.Entry> consequences = all.consequences();
+    entries.stream()
+        .filter(shown::contains)
+        .forEach(it -> terminal.print(line(it, width, consequences.contains(it)) + "\n"));
   }
 
-  private String line(ClusterHistory.Entry entry, int hostWidth) {
+  private String line(ClusterHistory.Entry entry, int hostWidth, boolean isConsequence) {
     DaemonEvent event = entry.event();
     String host = local ? "" : entry.host() + " ".repeat(hostWidth - entry.host().length() + 2);
     return Printable.line(
         "%s  %s%-22s  %s"
-            .formatted(ClockTime.withDate(event.at()), host, event.name(), event.message()));
+            .formatted(
+                ClockTime.withDate(event.at()),
+                host,
+                (isConsequence ? "- " : "") + event.name(),
+                event.message()));
   }
 
   /** Prints new events until this process is ended or its output is closed. */

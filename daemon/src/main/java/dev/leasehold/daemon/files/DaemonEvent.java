@@ -132,6 +132,14 @@ public record DaemonEvent(
     return name.equals(INCIDENT);
   }
 
+  /** Whether each host of the cluster records this event, as it does the death of another host. */
+  public boolean isSeenByAllHosts() {
+    return is(EventName.HOST_DEAD)
+        || is(EventName.HOST_FENCED)
+        || Stream.of(ProblemKind.values())
+            .anyMatch(it -> it.isOfCluster() && it.text().equals(topic()));
+  }
+
   /**
    * Whether the event is passed to {@code notify_command}. The messages of an incident stand for
    * the events of its problems, and for the other events that belong to it.
