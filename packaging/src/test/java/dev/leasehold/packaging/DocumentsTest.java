@@ -60,6 +60,7 @@ class DocumentsTest {
           "btrfs",
           "zfs",
           "virsh",
+          "virt-xml",
           "touch",
           "sed",
           "systemctl",

@@ -183,6 +183,17 @@ class ClusterHistoryTest {
         .containsExactly("on kvm2", "on kvm3");
   }
 
+  @Test
+  void aDrainIsShownOnceAlthoughEachHostRecordsIt() throws IOException {
+    String kind = "host_drained";
+    Map<String, Object> facts =
+        Map.of(DaemonEvent.ABOUT, kind + " kvm2", DaemonEvent.QUIET, "notice");
+    publish("kvm2", new DaemonEvent(START.plusSeconds(1), kind, "LS", facts, "drained"));
+    publish("kvm3", new DaemonEvent(START.plusSeconds(2), kind, "LS", facts, "drained"));
+
+    assertThat(shown()).containsExactly("kvm2 drained");
+  }
+
   private static DaemonEvent event(int second) {
     return event(second, EventName.GUEST_MOVED, Map.of(), "" + second);
   }

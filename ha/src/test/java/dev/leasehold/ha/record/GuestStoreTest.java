@@ -133,7 +133,20 @@ class GuestStoreTest {
             key.ids(),
             Optional.empty(),
             List.of(42, 43),
-            Bulletin.EMPTY);
+            new Bulletin(
+                PublishedAlarms.NONE,
+                new PublishedGuests(
+                    List.of(
+                        new PublishedGuests.Listed(
+                            new UUID(0, 1),
+                            "my wiki",
+                            PublishedGuests.Activity.RUNNING,
+                            7,
+                            THEN,
+                            512,
+                            PublishedGuests.Protection.NOT_NEEDED,
+                            Optional.of("/local/my wiki.qcow2"))),
+                    3)));
     store.offer(offer);
     assertThat(store.offers()).contains(offer);
   }
