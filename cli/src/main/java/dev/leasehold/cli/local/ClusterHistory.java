@@ -3,7 +3,6 @@ package dev.leasehold.cli.local;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import dev.leasehold.cluster.config.LastStart;
-import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HostPorts;
@@ -113,20 +112,8 @@ public record ClusterHistory(List<ClusterHistory.Entry> entries, Optional<String
             .filter(it -> !it.getKey().equals(self))
             .map(it -> new Entry(it.getKey(), SealedHistory.gap(now, it.getValue())));
     return new ClusterHistory(
-        Stream.concat(withoutEchoesOfDrains(all).stream(), openGaps).toList(),
+        Stream.concat(all.stream(), openGaps).toList(),
         shared.fault().map(why -> "only the events of this host are shown: " + why));
-  }
-
-  /** Each host records the beginning and the end of a drain. The first of those events is kept. */
-  private static List<Entry> withoutEchoesOfDrains(List<Entry> all) {
-    Map<String, Entry> last = new HashMap<>();
-    List<Entry> kept = new ArrayList<>();
-    for (Entry entry : all) {
-      if (!isEcho(entry, ProblemKind.HOST_DRAINED, last) || entry.event.notifies()) {
-        kept.add(entry);
-      }
-    }
-    return kept;
   }
 
   private static List<Entry> interleaved(List<Entry> some, List<Entry> others) {
@@ -160,9 +147,7 @@ public record ClusterHistory(List<ClusterHistory.Entry> entries, Optional<String
           event = withDowntime(event, stopped);
           stopped = Optional.empty();
         }
-        if (!isEcho(entry, ProblemKind.GUEST_DOWN, problems)) {
-          found.add(new Entry(entry.host, event));
-        }
+        found.add(new Entry(entry.host, event));
       }
     }
     int first = found.size();

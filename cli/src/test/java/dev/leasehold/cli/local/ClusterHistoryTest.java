@@ -191,7 +191,9 @@ class ClusterHistoryTest {
     publish("kvm2", new DaemonEvent(START.plusSeconds(1), kind, "LS", facts, "drained"));
     publish("kvm3", new DaemonEvent(START.plusSeconds(2), kind, "LS", facts, "drained"));
 
-    assertThat(shown()).containsExactly("kvm2 drained");
+    assertThat(merged().withoutEchoes())
+        .extracting(ClusterHistory.Entry::host)
+        .containsExactly("kvm2");
   }
 
   private static DaemonEvent event(int second) {
