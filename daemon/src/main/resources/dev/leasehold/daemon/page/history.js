@@ -65,19 +65,19 @@ function allEvents(status) {
 
 function marker({ event, level, facts }) {
   // The end of a problem has the level of that problem, but is good news.
-  if (event === "resolved" || facts?.stage === "ended") return icon("ok");
+  if (event === "resolved" || facts?.stage === "over") return icon("ok");
   if (level === "error") return icon("bad");
   return level === "warning" ? icon("warn") : el("span", { class: "dot" });
 }
 
 /** Moves the events of an incident's problems under the nearest message about that incident. */
 function nested(events) {
-  const messages = Map.groupBy(events.filter(it => it.event === "incident"), it => it.facts.id);
+  const messages = Map.groupBy(events.filter(it => it.event === "incident"), it => it.facts.incident);
   const top = [];
   for (const event of events) {
     const distance = message => Math.abs(message.at - event.at);
     const parent = messages.get(event.facts?.incident)?.reduce((a, b) => (distance(b) < distance(a) ? b : a));
-    if (parent && distance(parent) < HOUR_MS) (parent.below ??= []).push(event);
+    if (parent && event.event !== "incident" && distance(parent) < HOUR_MS) (parent.below ??= []).push(event);
     else top.push(event);
   }
   return top;
@@ -92,7 +92,7 @@ function timeline(events, status) {
   const date = event => onHost(event.time, status);
   const days = Map.groupBy(events, event => date(event).toLocaleDateString("en-GB", { dateStyle: "full", timeZone: "UTC" }));
   const entry = event => {
-    const key = `${event.time} ${event.host} ${event.facts?.id}`;
+    const key = `${event.time} ${event.host} ${event.facts?.incident}`;
     const isOpen = unfolded.has(key);
     return el("li", { "data-key": key },
       el("time", { class: "soft", datetime: event.time }, date(event).toISOString().slice(11, 19)),

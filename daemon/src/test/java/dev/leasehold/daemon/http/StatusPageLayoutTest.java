@@ -257,9 +257,9 @@ class StatusPageLayoutTest {
 
   @Test
   void theHistoryFoldsTheEventsOfAnIncidentAndNoOthers() throws Exception {
-    addEvent("incident", "kvm9 has gone", "id", "host kvm9");
-    addEvent("problem", "a consequence", "incident", "host kvm9");
-    addEvent("problem", "something else", "incident", "storage");
+    addEvent("incident", "kvm9 has gone",  "host kvm9");
+    addEvent("problem", "a consequence",  "host kvm9");
+    addEvent("problem", "something else",  "storage");
     open();
     String history = all("#events", "innerText");
     assertThat(browser.value(history))
@@ -270,7 +270,7 @@ class StatusPageLayoutTest {
     assertThat(browser.value(all(".timeline .timeline", "innerText"))).contains("a consequence");
   }
 
-  private void addEvent(String event, String words, String fact, String value) {
+  private void addEvent(String event, String words, String incident) {
     state
         .withArray("/page/events")
         .addObject()
@@ -278,7 +278,7 @@ class StatusPageLayoutTest {
         .put("event", event)
         .put("words", words)
         .putObject("facts")
-        .put(fact, value);
+        .put("incident", incident);
   }
 
   @Test
