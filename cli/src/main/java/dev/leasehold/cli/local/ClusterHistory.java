@@ -174,6 +174,7 @@ public record ClusterHistory(List<ClusterHistory.Entry> entries, Optional<String
           before != null
               && !before.host.equals(entry.host)
               && before.event.isEnd() == event.isEnd()
+              && before.event.level() == event.level()
               && before.event.fact(DaemonEvent.STAGE).equals(event.fact(DaemonEvent.STAGE));
       if (!isEcho && !(event.isOfIncident() && !event.isUrgent())) {
         last.put(event.topic() + event.about(), entry);
