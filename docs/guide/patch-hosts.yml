@@ -18,7 +18,7 @@
     - name: Reach the host
       ansible.builtin.ping:
 
-    - name: Wait until the cluster can lose any one host
+    - name: Wait until any one host may fail
       ansible.builtin.command: leasehold status --json
       register: status
       until: >-

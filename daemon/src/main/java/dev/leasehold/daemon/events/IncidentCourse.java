@@ -37,6 +37,9 @@ final class IncidentCourse {
   /** The last message that this host has recorded. */
   Optional<Message> last = Optional.empty();
 
+  /** The cause that the last message has named. The message of the end names it again. */
+  Optional<Problem> toldCause = Optional.empty();
+
   /** Whether the end is worth a message even if the beginning has had none. */
   boolean hasRestarts;
 

@@ -126,7 +126,8 @@ public final class IncidentTracker {
   private void resume(DaemonEvent event, Message message) {
     IncidentCourse course = courseOf(message.id(), message.since());
     course.last = Optional.of(message);
-    Facts.problem(event).ifPresent(cause -> course.cause = cause);
+    course.toldCause = Facts.problem(event);
+    course.cause = course.toldCause.orElse(course.cause);
   }
 
   /** A message of an earlier daemon counts as delivered, because this daemon would repeat it. */
@@ -382,8 +383,11 @@ public final class IncidentTracker {
       return host.get() + " has lost its guests";
     }
     if (course.id.equals(Incidents.STORAGE)) {
-      return peers().ownName()
-          + " had trouble with the storage of its leases, and renews them again";
+      String again = peers().ownName() + " can use the storage of its leases again";
+      return course.toldStep() < LEASES_LOST
+          ? again
+          : again
+              + "; it had lost them, and its guests without HA stay stopped until you start them";
     }
     return ProblemText.end(course.cause);
   }
@@ -408,17 +412,19 @@ public final class IncidentTracker {
             .truncatedTo(ChronoUnit.SECONDS);
     Message message =
         new Message(course.id, step, course.since, at, isCovered, step == Message.OVER ? text : "");
+    Problem cause = course.toldCause.filter(_ -> message.isEnd()).orElse(course.cause);
     Map<String, Object> facts =
-        new LinkedHashMap<>(Map.of(DaemonEvent.PROBLEM, course.cause.kind().text()));
+        new LinkedHashMap<>(Map.of(DaemonEvent.PROBLEM, cause.kind().text()));
     facts.put(DaemonEvent.INCIDENT, course.id);
     facts.put(DaemonEvent.STAGE, stage);
     facts.put("step", step);
-    facts.putAll(Facts.of(course.cause.with(Field.SINCE, course.since)));
+    facts.putAll(Facts.of(cause.with(Field.SINCE, course.since)));
     if (message.isEnd()) {
       courses.remove(course.id);
       addEnded(message);
     } else {
       course.last = Optional.of(message);
+      course.toldCause = Optional.of(cause);
       facts.put(DaemonEvent.SEVERITY, isAlarming ? "critical" : "warning");
     }
     if (isCovered) {

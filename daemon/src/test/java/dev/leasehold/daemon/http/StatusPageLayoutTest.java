@@ -257,9 +257,9 @@ class StatusPageLayoutTest {
 
   @Test
   void theHistoryFoldsTheEventsOfAnIncidentAndNoOthers() throws Exception {
-    addEvent("incident", "kvm9 has gone",  "host kvm9");
-    addEvent("problem", "a consequence",  "host kvm9");
-    addEvent("problem", "something else",  "storage");
+    addEvent("incident", "kvm9 has gone", "host kvm9");
+    addEvent("problem", "a consequence", "host kvm9");
+    addEvent("problem", "something else", "storage");
     open();
     String history = all("#events", "innerText");
     assertThat(browser.value(history))

@@ -28,7 +28,7 @@ class EventsTest {
 
   /** The names of the events, in order. */
   private static List<String> names(String out) {
-    return out.lines().map(line -> line.split(" +")[2]).toList();
+    return out.lines().map(line -> line.split(" +(- )?")[2]).toList();
   }
 
   private static String notifyCommand(Path told) {
@@ -66,37 +66,30 @@ class EventsTest {
           Cli.TIMEOUT,
           () -> Files.readString(told).contains("ok lease_lost"));
       List<String> notified = Files.readAllLines(told);
-      assertThat(notified.getFirst())
-          .matches(
-              "error lease_at_risk: this host cannot renew its leases in "
-                  + box.leases()
-                  + "; guest web1 is stopped at "
-                  + CLOCK
-                  + " unless it can by then");
-      assertThat(notified.get(1)).startsWith("error lease_lost: the leases of this host in ");
-      assertThat(notified.get(2))
-          .isEqualTo(
-              "warning holder_killed: guest web1 is told to end, because its leases are lost");
       assertThat(notified)
           .map(line -> line.replaceFirst(":.*", ""))
-          .endsWith("ok lease_at_risk", "ok lease_lost");
-      assertThat(notified).doesNotHaveDuplicates();
+          .containsExactly("error lease_at_risk", "error lease_lost", "ok lease_lost");
+      assertThat(notified.getFirst())
+          .contains(box.leases().toString(), "web1", "What to do: ")
+          .containsPattern(CLOCK);
+      assertThat(notified.getLast()).contains("stay stopped until you start them");
 
-      daemon.awaitErr("event=resolved problem=lease_lost"); // its log is written by another thread
+      daemon.awaitErr("stage=\"over\""); // its log is written by another thread
       daemon.signal("KILL");
       daemon.code();
       String out = box.start("events", "--local").expect(0).out();
       assertThat(out)
           .startsWith(follower.out().lines().findFirst().orElseThrow() + "\n")
           .containsPattern(
-              "(?m)^" + TIME + "  lease_lost              the leases of this host in ");
+              "(?m)^" + TIME + "  - lease_lost            the leases of this host in ");
       assertThat(names(out))
+          .filteredOn(name -> !name.equals("incident"))
           .startsWith(
               "lockspace_joined", "renewal_failed", "lease_at_risk", "lease_lost", "holder_killed")
-          .endsWith("lockspace_joined", "resolved", "resolved", "resolved")
-          .hasSize(4 + notified.size());
+          .endsWith("lockspace_joined", "resolved", "resolved", "resolved");
+      assertThat(names(out)).filteredOn("incident"::equals).hasSameSizeAs(notified);
       assertThat(daemon.err().lines().filter(line -> line.contains("event=")))
-          .hasSize(4 + notified.size());
+          .hasSameSizeAs(names(out));
 
       // The next daemon adds to them.
       host.daemon().awaitErr("event=");

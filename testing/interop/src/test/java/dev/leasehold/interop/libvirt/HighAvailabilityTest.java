@@ -274,7 +274,7 @@ class HighAvailabilityTest {
     awaitStatus(
         "b",
         "that the guest would fail over",
-        status -> status.at("/verdict/words").asText().contains("can lose any one host"));
+        status -> status.at("/verdict/words").asText().contains("any one host may fail"));
     qemuIo("b", "write -q -P 254 6M 64k");
     int records = records("a");
     lab.run("cut", "b").succeeded();
