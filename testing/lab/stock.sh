@@ -24,6 +24,7 @@ export LAB MACHINES keep=${keep-} site=${site-} run=${run-} snapshots=${snapshot
 . "$here/stock/site.sh"
 . "$here/stock/outcome.sh"
 . "$here/stock/alarms.sh"
+. "$here/stock/headlines.sh"
 . "$here/stock/scenes.sh"
 . "$here/stock/play.sh"
 
@@ -54,9 +55,9 @@ check_needs() {
   local program
   is_among "$MACHINES" uml qemu || refuse 64 "MACHINES is $MACHINES: use uml or qemu"
   [ "$(id -u)" = 0 ] || refuse 77 'the lab needs root: use sudo'
-  for program in debootstrap qemu-system-x86_64 qemu-img ssh mkfs.ext4 gcc make flex bison bc xz cpio mformat ip pgrep git; do
+  for program in debootstrap qemu-system-x86_64 qemu-img ssh mkfs.ext4 gcc make flex bison bc xz cpio mformat ip pgrep git json_pp; do
     command -v $program >/dev/null || refuse 69 "$program is missing: apt-get install debootstrap debian-archive-keyring qemu-system-x86 \
-qemu-utils openssh-client e2fsprogs gcc libc6-dev make flex bison bc xz-utils cpio mtools iproute2 procps git"
+qemu-utils openssh-client e2fsprogs gcc libc6-dev make flex bison bc xz-utils cpio mtools iproute2 procps git perl"
   done
   [ -z "${PACKAGES-}" ] || compgen -G "$PACKAGES/leasehold_*.deb" >/dev/null ||
     refuse 66 "$PACKAGES has no packages. Build them with build/packages, or leave PACKAGES unset"

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 # Judges the notifications of a scene. Each host appends them to a file on its own disk (record_notifications in site.sh).
-# The file "sent" has those of the present scene, as HOST|TIME|LEVEL|EVENT|ABOUT|TEXT.
+# The file "sent" has those of the present scene, oldest first, as HOST|TIME|LEVEL|EVENT|ABOUT|TEXT. ABOUT names the incident.
 
 # These events tell of one moment, so no notification ends them.
 momentary='autostart_skipped|disk_shared|guest_crashed|holder_killed|host_dead|host_fenced|lease_restored|settings_refused'
@@ -15,7 +15,7 @@ fetch_notifications() {
     is_off $host || on $host '[ ! -e /var/log/notifications ] || cat /var/log/notifications' >$host.notifications ||
       fail "the notifications of $host cannot be read"
   done
-  for host in kvm1 kvm2; do tail -n +$((judged[$host] + 1)) $host.notifications | sed "s/^/$host|/"; done >sent
+  for host in kvm1 kvm2; do tail -n +$((judged[$host] + 1)) $host.notifications | sed "s/^/$host|/"; done | sort -s -t '|' -k 2,2 >sent
 }
 
 mark_judged() {
@@ -41,34 +41,46 @@ no_warning_so_far() {
   mark_judged
 }
 
-missing_alarms() {
-  local alarm
-  for alarm in ${alarms[$scene]}; do grep -qE "^${alarm%:*}\|[^|]*\|(warning|error)\|(${alarm#*:})\|" sent || echo "$alarm"; done
+untold_incidents() {
+  local pattern
+  tr , '\n' <<<"${incidents[$scene]}" | while read -r pattern; do
+    grep -qE "^[^|]*\|[^|]*\|(warning|error)\|[^|]*\|($pattern)\|" sent || echo "\"$pattern\""
+  done
 }
 
-open_alarms() {
-  awk -F '|' -v endless="^($momentary${lasting_alarms:+|$lasting_alarms})\$" '
-    $3 == "ok" { delete open[$1, $4, $5] }
-    $3 != "ok" && $4 !~ endless { open[$1, $4, $5] = $0 }
-    END { for (key in open) print open[key] }' sent
+# Another host than the one that has told of an incident may tell of its end.
+open_incidents() {
+  awk -F '|' -v momentary="^($momentary)\$" -v lasting="${lasting_incident-}" '
+    $3 == "ok" { delete open[$5] }
+    $3 != "ok" && $4 !~ momentary && $5 != lasting { open[$5] = $0 }
+    END { for (about in open) print open[about] }' sent
 }
 
 has_warned() { fetch_notifications; grep -qE "^$1\|[^|]*\|warning\|$2\|" sent; } # HOST KIND
-have_alarms_ended() { fetch_notifications; [ -z "$(open_alarms)" ]; }
+have_alarms_ended() { fetch_notifications; [ -z "$(open_incidents)" ]; }
 
-# A scene without an entry in "alarms" must send no warning. Any other must send those alarms, and end all that it has sent.
+# The cluster must tell of the beginning of the scene's incidents, and of the end of each incident that it has told of.
+judge_incidents() {
+  local end=$((SECONDS + 300)) messages
+  while fetch_notifications; [ -n "$(untold_incidents; open_incidents)" ] && [ $SECONDS -lt $end ]; do sleep 5; done
+  sleep 20 # A message that follows the end counts too.
+  fetch_notifications
+  messages=$(wc -l <sent)
+  note "$messages messages"
+  [ -z "$(untold_incidents)" ] || object_to "no host has told of $(untold_incidents | paste -sd ' '), but only of" "$(cat sent)"
+  [ -z "$(open_incidents)" ] || object_to 'these incidents have not ended' "$(open_incidents)"
+  [ "$messages" -le 4 ] || ! is_among "$scene" "${briefly_told[@]}" || object_to 'that is more than four' "$(cat sent)"
+  mark_judged
+}
+
+# A scene without an entry in "incidents" must send no warning.
 judge_notifications() {
-  local end
   if is_plain || [ ${#guests[@]} = 0 ]; then return; fi
-  if [ -z "${alarms[$scene]-}" ]; then
+  if [ -z "${incidents[$scene]-}" ]; then
     no_warning_so_far
   else
-    [ -n "${lasting_alarms-}" ] || power_hosts_on
-    end=$((SECONDS + 300))
-    while fetch_notifications; [ -n "$(missing_alarms; open_alarms)" ] && [ $SECONDS -lt $end ]; do sleep 5; done
-    [ -z "$(missing_alarms)" ] || object_to "$(missing_alarms | xargs) was not sent, but only" "$(cat sent)"
-    [ -z "$(open_alarms)" ] || object_to 'these alarms have not ended' "$(open_alarms)"
-    mark_judged
+    [ -n "${lasting_incident-}" ] || power_hosts_on
+    judge_incidents
   fi
   [ -z "${has_objection-}" ] || fail "see $PWD/kvm?.notifications"
 }

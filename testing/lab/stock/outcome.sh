@@ -52,8 +52,8 @@ await_recovery() {
 
 await_protection() {
   is_plain && return
-  await_output kvm1 'leasehold status' 'because kvm2 promise' 600
-  await_output kvm2 'leasehold status' 'because kvm1 promise'
+  await_output kvm1 'leasehold status --all' 'because kvm2 promise' 600
+  await_output kvm2 'leasehold status --all' 'because kvm1 promise'
 }
 
 # Waits until each host has published what it offers to the guests of the other.

@@ -91,6 +91,7 @@ play_site() { # STAGE-OF-SNAPSHOT WANTED-STAGE CHAIN-NUMBER SCENE-NUMBER SCENE..
   [ "$1" = "$2" ] || [ "$2" = plain ] || stage_protected
   none_has_booted_twice
   [ "$scene" = setup ] || skip_notifications # That scene answers for the set-up, the shutdown and the boot of the site.
+  begin_watching_headlines
   for scene in "${@:5}"; do
     [ $scene_number = "$4" ] || restore_site
     say "the scene $scene begins"
@@ -99,6 +100,7 @@ play_site() { # STAGE-OF-SNAPSHOT WANTED-STAGE CHAIN-NUMBER SCENE-NUMBER SCENE..
     "scene_${scene//-/_}"
     judge
     judge_notifications
+    judge_headlines
     end_scene holds
     : >notes
     scene_number=$((scene_number + 1))

@@ -22,34 +22,39 @@ comparable=(storage-cable short-cable switch-off switch-reboot late-write nas-ca
 # These leave other settings or guests behind.
 last_of_chain=(nas-last local-guest rollback uefi fast-failover switch-reboot isolated-host linux-guest)
 # These cannot be chained, and begin with a site of this stage.
-declare -A own_site=([upgrade]=plain [other-storage]=plain [hardware-watchdog]=protected [lvmlockd]=installed [compare-and-write]=installed)
-# The alarms that each fault must send, as HOST:KIND[|OTHER-KIND]. All other scenes are healthy, and must send no warning (alarms.sh).
-declare -A alarms=(
-  [power-cut]=kvm1:host_silent
-  [slow-failover]=kvm2:host_silent
-  [storage-cable]='kvm1:host_silent kvm2:lease_lost'
-  [short-cable]=kvm2:lease_lost
-  [switch-off]='kvm1:lease_lost kvm2:lease_lost'
-  [late-write]='kvm1:lease_lost kvm2:host_silent'
-  [other-storage]='kvm1:lease_lost kvm2:host_silent'
-  [forced-reboot]=kvm2:host_silent
-  [switch-reboot]='kvm1:storage_outage|lease_at_risk kvm2:storage_outage|lease_at_risk'
-  [isolated-host]=kvm2:host_silent
-  [nas-cable]='kvm1:storage_outage kvm2:storage_outage'
-  [nas-reboot]='kvm1:storage_outage kvm2:storage_outage'
-  [linux-guest]='kvm1:storage_outage kvm2:storage_outage kvm1:host_silent'
-  [nas-last]='kvm1:join_failed kvm2:join_failed'
-  [local-guest]=kvm1:host_silent
-  [rollback]='kvm1:host_id_conflict|lease_lost kvm2:host_id_conflict|lease_lost'
-  [restarts]=kvm2:host_silent
-  [frozen-daemon]=kvm1:host_silent
-  [hardware-watchdog]='kvm2:host_silent kvm2:failover_coming'
-  [upgrade]=kvm1:host_silent
-  [image-owner]=kvm2:image_denied
-  [removed-files]=kvm2:image_removed
-  [uefi]=kvm1:host_silent
-  [fast-failover]='kvm2:host_silent|host_dead'
+declare -A own_site=([upgrade]=plain [hanging-disks]=plain [other-storage]=plain [hardware-watchdog]=protected [lvmlockd]=installed [compare-and-write]=installed)
+# The incidents that some host must tell of in each fault, as patterns of LEASEHOLD_ABOUT with commas between them.
+# All other scenes are healthy, and must send no warning (alarms.sh).
+declare -A incidents=(
+  [power-cut]='host kvm2'
+  [slow-failover]='host kvm1'
+  [storage-cable]='host kvm2,storage'
+  [short-cable]=storage
+  [switch-off]=storage
+  [late-write]='host kvm1,storage'
+  [hanging-disks]='disks on /mnt/share'
+  [other-storage]='host kvm1'
+  [forced-reboot]='host kvm1'
+  [switch-reboot]=storage
+  [isolated-host]='host kvm1'
+  [nas-cable]=storage
+  [nas-reboot]=storage
+  [linux-guest]='storage,host kvm2'
+  [nas-last]=storage
+  [local-guest]='host kvm2'
+  [rollback]=storage
+  [restarts]='host kvm1'
+  [frozen-daemon]='host kvm2'
+  [hardware-watchdog]='host kvm1'
+  [upgrade]='host kvm2'
+  [image-owner]='image_denied.*'
+  [removed-files]='image_removed.*'
+  [uefi]='host kvm2'
+  [fast-failover]='host kvm1'
 )
+# In these scenes one host loses its power or its storage, so the whole cluster may send only four messages.
+briefly_told=(power-cut slow-failover storage-cable short-cable late-write hanging-disks isolated-host local-guest frozen-daemon hardware-watchdog
+  upgrade uefi fast-failover)
 
 power_hosts_on() {
   local host
@@ -89,6 +94,7 @@ scene_setup() { # After the README's two commands, "check" has nothing to add, a
   await_offers
   on_both 'leasehold check' >checked || fail "check has failed: see $PWD/checked"
   ! grep -qiE '^ *(warning|unsafe)' checked || fail 'check leaves something to do by hand'
+  poll=10 within 120 'a green headline' has_level kvm1 ok # Otherwise no scene could find a headline that is falsely green.
   names_missing_login
   nothing_is_delegated
   refuses_second_start
@@ -286,12 +292,27 @@ scene_late_write() { # kvm1 loses its cable while writes of guests and of a "lea
   note 'this is the control: without Leasehold, a late write has damaged the disk'
 }
 
-scene_other_storage() { # The store is on another storage than the disks. kvm1 loses the disks while writes are pending, and later the store.
-  local store=/mnt/second/leases
+scene_hanging_disks() { # The store is on another storage than the disks, and kvm1 loses only the disks for a while. Both hosts must say so.
+  local store=/mnt/second/leases from host
   mount_second_storage
   stage_protected
-  on_both sync # The reset must not undo the installation.
   await_offers
+  no_warning_so_far
+  cable kvm1 san off
+  from=$SECONDS
+  for host in kvm2 kvm1; do poll=5 within $((from + green_limit - SECONDS)) "a critical headline on $host" has_level $host critical; done
+  note "both hosts were critical after $((SECONDS - from)) s"
+  sleep 40
+  cable kvm1 san on
+  await_recovery
+  undisturbed kvm1 kvm2 "${guests[@]}"
+}
+
+scene_other_storage() { # After hanging-disks, kvm1 loses the disks while writes are pending, and later the store.
+  local store=/mnt/second/leases
+  scene_hanging_disks
+  scene=hanging-disks judge_incidents
+  on_both sync # The reset must not undo the installation.
   start_job kvm1
   cable kvm1 san off
   # kvm1 could release the lease of the dead guest, because the store still answers. Only the pending write forbids that.
@@ -321,8 +342,8 @@ scene_forced_reboot() { # kvm1 loses its cable while writes are pending. Its dae
 
 tolerate_isolation() { # SECONDS THE-SHORT-TIME-THAT-FOLLOWS
   on kvm1 leasehold settings isolation_tolerance "$1"
-  await_output kvm1 'leasehold status' "without a promise for $2 s"
-  await_output kvm2 'leasehold status' "without a promise for $2 s"
+  await_output kvm1 'leasehold status --all' "without a promise for $2 s"
+  await_output kvm2 'leasehold status --all' "without a promise for $2 s"
 }
 
 qemu_pids() { on kvm1 "pgrep -f 'name gues[t]='" && on kvm2 "pgrep -f 'name gues[t]='"; }
@@ -455,6 +476,7 @@ scene_nas_last() { # All machines lose their power, and the NAS boots ten minute
 }
 
 scene_local_guest() { # kvm2 has only a local guest, and loses its storage cable for 200 s. That guest is restarted meanwhile.
+  expect_no_writes db2
   on kvm2 virsh destroy db2
   create_router kvm2
   no_warning_so_far
@@ -472,6 +494,7 @@ scene_local_guest() { # kvm2 has only a local guest, and loses its storage cable
 back_up_and_go_on() {
   await_offers
   within 60 'the backup' on nas 'rm -rf /srv/backup && cp -a /srv/share /srv/backup'
+  expect_no_writes db2
   on kvm2 virsh snapshot-create-as db2 overlay --disk-only
   on kvm1 leasehold migrate vault kvm2
   sleep 40
@@ -479,6 +502,7 @@ back_up_and_go_on() {
 
 # Files keep their inodes, as in a rollback of ZFS.
 roll_back() {
+  expect_no_writes "${guests[@]}"
   on_both 'for guest in $(virsh list --name); do virsh destroy $guest; done; sleep 10'
   on nas 'cd /srv/share && for file in $(find . -type f); do [ -e /srv/backup/$file ] || rm -f $file; done; cd /srv/backup &&
     for file in $(find . -type f); do dd if=$file of=/srv/share/$file bs=8M conv=notrunc status=none; truncate -r $file /srv/share/$file; touch -r $file /srv/share/$file; done'
@@ -546,7 +570,7 @@ harass() { # HOST TIMES
   done
 }
 
-watchdog_runs() { await_output "$1" 'leasehold status; cat /sys/class/watchdog/watchdog0/{identity,state}' 'armed and protects.* active $'; } # HOST
+watchdog_runs() { await_output "$1" 'leasehold status --all; cat /sys/class/watchdog/watchdog0/{identity,state}' 'armed and protects.* active $'; } # HOST
 
 scene_restarts() { # The daemon of each host is killed, restarted or reinstalled 7 times. Then kvm1 dies, and that of kvm2 suffers 7 more times.
   harass kvm1 7 &
@@ -589,7 +613,7 @@ scene_hardware_watchdog() { # The same on kvm1, which runs in QEMU for this scen
   note "kernel $(on kvm1 uname -r)"
   freeze_daemon kvm1
   cut_power kvm1 # An emulated boot would take minutes.
-  lasting_alarms='host_silent|host_offline|host_loss_not_covered'
+  lasting_incident='host kvm1'
   await_restart web1 $from
   undisturbed kvm2 db2
 }
@@ -673,6 +697,7 @@ scene_image_owner() { # An image is given to root, as by a libvirt that cleans u
   await_output kvm2 'leasehold status' 'chown -h libvirt-qemu /mnt/share/images/db2.qcow2' 30
   on nas chown libvirt-qemu: $image
   within 60 'the end of the alarm' on kvm2 'grep problem=image_denied /var/lib/leasehold/daemon/events'
+  expect_no_writes db2
   on kvm2 virsh destroy db2
   on nas "systemd-run --unit locker qemu-io -c 'sleep 900000' $image"
   await_output kvm2 'leasehold why db2' 'file lock' 60
@@ -697,6 +722,7 @@ scene_removed_files() { # A job on the NAS deletes the lease of db2, and then re
 scene_uefi() { # A guest with UEFI and a TPM fails over under AppArmor, and finds the state of both.
   local resets
   make_uefi_disk
+  expect_no_writes db2
   on kvm2 virsh destroy db2
   guests=(web1 vault uefi)
   lean_guest='' create_guest kvm2 uefi uefi.raw --vcpus 1 --memory 256 --tpm default --network none --graphics none --controller usb,model=none \
@@ -717,8 +743,8 @@ scene_fast_failover() { # With fast failover, kvm1 loses both cables, and its wa
   on nas 'nfsconf --set nfsd lease-time 20 && nfsconf --set nfsd grace-time 20 && systemctl restart nfs-server' # as the manual says
   all_write
   on kvm1 leasehold settings isolation_tolerance 5
-  await_output kvm1 'leasehold status' 'without a promise for 16 s'
-  await_output kvm2 'leasehold status' 'without a promise for 16 s'
+  await_output kvm1 'leasehold status --all' 'without a promise for 16 s'
+  await_output kvm2 'leasehold status --all' 'without a promise for 16 s'
   sleep 60 # A daemon that has just started leaves the guests of other hosts alone.
   undisturbed kvm1 kvm2 "${guests[@]}"
   cable kvm1 san off

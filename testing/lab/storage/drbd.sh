@@ -66,7 +66,7 @@ define_guests() { must "$1" 'vgchange -ay vg'; define_guest "$1" web 1; define_g
 disk_copy() { copy_web_from "$share/$holder.disk"; }
 
 # Without fencing, the best that a host can say is that it has joined, and that only DRBD is wrong.
-is_protected() { on "$1" 'leasehold status' | grep -q 'because kvm. promises'; }
+is_protected() { on "$1" 'leasehold status --all' | grep -q 'because kvm. promises'; }
 status_says() { on "$1" 'leasehold status' | grep -q "$2"; } # HOST PATTERN
 
 # The configuration that the manual asks for. DRBD freezes both sides, and the one whose handler wins goes on.

@@ -221,7 +221,7 @@ before_fault() {
 }
 
 # In Leasehold's format, a host that has only just joined would wait for a dead one for as long as an outage is tolerated.
-can_fail_over() { [[ $setup_options == *--sanlock-format* ]] || on $holder 'leasehold status' | grep -q "because $other promises"; }
+can_fail_over() { [[ $setup_options == *--sanlock-format* ]] || on $holder 'leasehold status --all' | grep -q "because $other promises"; }
 
 # Waits until web runs on the other host, which is $holder from then on.
 expect_takeover() {
