@@ -85,8 +85,8 @@ public record Report(
    * @param obstacle what keeps the host from starting guests
    * @param joinedBy when the lease store will be joined at the latest, while it is being joined
    * @param watchdogOff the setting that switches the watchdog off, as the user has written it
-   * @param covered whether the failover check has found another host for each running HA guest;
-   *     empty if this host has no current result of that check
+   * @param covered whether the failover check has found another host for each running HA guest, and
+   *     this host has lately seen that those guests' hosts are alive; empty on a host without HA
    */
   public record ThisHost(
       String name,

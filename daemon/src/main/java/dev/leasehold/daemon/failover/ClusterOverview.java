@@ -30,6 +30,7 @@ import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.PublishedGuests;
 import dev.leasehold.ha.record.PublishedGuests.Listed;
+import dev.leasehold.lease.Member;
 import dev.leasehold.linux.ProcFile;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.report.Report;
@@ -42,10 +43,12 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
@@ -55,6 +58,9 @@ import java.util.stream.Collectors;
  */
 public final class ClusterOverview {
   private static final String WAS_RESET = "was reset, and its former leases have yet to expire";
+
+  /** For this long a snapshot proves that the guests of other hosts run. */
+  private static final Duration RECENT = Duration.ofSeconds(30);
 
   private final LeaseManager manager;
   private final Ports ports;
@@ -305,7 +311,11 @@ public final class ClusterOverview {
             guests, records, hostLists(records, cluster), ports.records().isPresent());
     rows.guests().forEach(report::addGuest);
     rows.problems().forEach(report::addProblem);
-    cluster.ifPresent(it -> report.covered(isCovered(guests, it)));
+    if (ports.records().isPresent()) {
+      report.covered(
+          scheduler.decidedBy().filter(this::provesStates).isPresent()
+              && cluster.filter(it -> isCovered(guests, it)).isPresent());
+    }
     Map<String, Long> formerIds = new HashMap<>();
     all.stream()
         .filter(it -> it.decision().failoverAt().isPresent())
@@ -455,6 +465,23 @@ public final class ClusterOverview {
             .filter(offer -> offer.member().hostId() != record.run().member().hostId())
             .filter(offer -> hosts.liveness(offer.member()) == Liveness.ALIVE)
             .isPresent();
+  }
+
+  /**
+   * Whether the guests that a snapshot shows as running are known to run. The controllers also
+   * decide by a snapshot that slow storage has made old, and take the guests of a late or unwatched
+   * host for running. Neither must make the headline green.
+   */
+  private boolean provesStates(ClusterSnapshot cluster) {
+    MembershipView hosts = cluster.hosts();
+    Set<Member> live = new HashSet<>(ports.cluster().liveMembers());
+    live.add(hosts.me());
+    return ports.clock().bootNanos() - cluster.readAt() <= RECENT.toNanos()
+        && cluster.facts().records().stream()
+            .filter(it -> it.run().end() == End.NONE)
+            .map(it -> it.run().member())
+            .filter(it -> !hosts.liveness(it).isGone())
+            .allMatch(it -> hosts.liveness(it) == Liveness.ALIVE && live.contains(it));
   }
 
   private static boolean isCovered(List<Guest> guests, ClusterSnapshot cluster) {

@@ -73,12 +73,16 @@ public record Headline(Level level, @JsonProperty("words") String line, boolean 
         cluster
             .filter(report -> usage.isProtected() && report.hasGuestRecords())
             .map(ClusterSummary::new);
+    // A host with HA that has yet to read the records may lack guests that are down.
+    boolean isUnconfirmed = !cluster.flatMap(it -> it.host().covered()).orElse(true);
     Level level =
         Collections.max(
             List.of(
                 urgent.isEmpty() ? Level.OK : urgent.getFirst().level(),
                 guests.map(ClusterSummary::level).orElse(Level.OK),
-                problems.stream().anyMatch(Problem::isMuted) ? Level.NOTICE : Level.OK));
+                isUnconfirmed || problems.stream().anyMatch(Problem::isMuted)
+                    ? Level.NOTICE
+                    : Level.OK));
     boolean isSuccess =
         !level.isAlarming()
             && problems.stream().noneMatch(it -> it.kind() == ProblemKind.NOT_READY);

@@ -75,6 +75,10 @@ final class FailoverHost {
     this.files = new HostFiles(world, this);
   }
 
+  World world() {
+    return world;
+  }
+
   int id() {
     return id;
   }

@@ -57,6 +57,7 @@ class FailoverSeedsTest {
               "firmware: the last recorded",
               "fenced: MARKED",
               "reset: watchdog",
+              "headline while a guest is down",
               "arrival: recorded by its host",
               "arrival: recorded by another host",
               "write that does not count");

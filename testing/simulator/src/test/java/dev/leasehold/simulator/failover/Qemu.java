@@ -25,6 +25,7 @@ final class Qemu {
   private Phase phase;
   private List<RecordedLease> leases = List.of();
   private Optional<Halt> halt = Optional.empty();
+  private long lastWriteAt;
   private boolean isInBlockJob;
   private boolean isBeingSent;
   private boolean hasConnectedAgent;
@@ -59,6 +60,7 @@ final class Qemu {
     this.phase = phase;
     this.defined = host.files().defined(definition.guest().uuid());
     process.whenStopped(() -> wasToldToStop = true);
+    process.onEnd(this::noteLastWrite);
   }
 
   FailoverHost host() {
@@ -91,6 +93,7 @@ final class Qemu {
   }
 
   void enter(Phase next) {
+    noteLastWrite();
     phase = next;
   }
 
@@ -107,7 +110,20 @@ final class Qemu {
   }
 
   void halt(Optional<Halt> cause) {
+    noteLastWrite();
     halt = cause;
+  }
+
+  /** Call this before the guest may stop writing. A guest writes for as long as its CPUs run. */
+  private void noteLastWrite() {
+    if (halt.isEmpty() && phase != Phase.LEAVING) {
+      lastWriteAt = host.world().scheduler().now();
+    }
+  }
+
+  /** When the guest has stopped writing in this process; meaningless while it writes. */
+  long lastWriteAt() {
+    return lastWriteAt;
   }
 
   /** Whether libvirt copies the guest's memory to another host. */

@@ -53,6 +53,7 @@ final class SimControllers implements Ports.DaemonPort {
   private final FailoverHost host;
   private final SharedRecords records;
   private final GuestScheduler scheduler;
+  private final HeadlineCheck headline;
   private final Set<SimProcess> claims = new HashSet<>();
   private boolean hasEnded;
   private long offerAt;
@@ -107,6 +108,7 @@ final class SimControllers implements Ports.DaemonPort {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+    this.headline = new HeadlineCheck(world, daemon, ports, scheduler);
   }
 
   /** The host's own clocks. */
@@ -152,6 +154,9 @@ final class SimControllers implements Ports.DaemonPort {
             long seen = scheduler.wakeSignal().version();
             scheduler.round();
             world.driver().afterRound(scheduler);
+            if (!hasEnded) {
+              headline.run();
+            }
             if (scheduler.wakeSignal().await(seen, poll)) {
               daemon.tasks().sleep(Duration.ofMillis(10));
             }

@@ -707,6 +707,25 @@ final class Vm {
     return intent == Intent.RUNS && running().isEmpty();
   }
 
+  /** Returns for how long the guest has been down or halted although it should run; else 0. */
+  long nanosWithoutWrite() {
+    boolean isHalted = running().flatMap(Qemu::halt).isPresent();
+    return isDown() || isHalted ? world.scheduler().now() - last.orElseThrow().lastWriteAt() : 0;
+  }
+
+  /**
+   * Whether the cluster rightly shows the guest as stopped: it has no HA and was shut down with its
+   * host, or an administrator has ended its restarts.
+   */
+  boolean isLeftStopped() {
+    return stored()
+        .filter(
+            it ->
+                it.run().end() == End.ON_PURPOSE
+                    || (it.run().end().isMaintenance() && !it.wantsFailover()))
+        .isPresent();
+  }
+
   /** Says which known limit keeps a guest down that should run. */
   Optional<String> excuse() {
     if (lacksRecord(last.orElseThrow())) {

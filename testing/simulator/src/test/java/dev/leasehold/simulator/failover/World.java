@@ -28,8 +28,8 @@ import java.util.function.Predicate;
 /**
  * One simulated cluster with high availability. Its hosts run the real engine and the real
  * controllers of guests. Only libvirt, the hosts' files and the storage are models. A {@link
- * FailoverRun} drives it by a seed, and a {@link Scenario} by a file. {@link Vm} has what must hold
- * in both.
+ * FailoverRun} drives it by a seed, and a {@link Scenario} by a file. {@link Vm} and {@link
+ * HeadlineCheck} have what must hold in both.
  */
 final class World implements AutoCloseable {
   static final long MILLI = 1_000_000L;

@@ -129,6 +129,18 @@ final class Mutants {
             .patch("ha", "control.ClusterReader", "isUndoubted ? STALE_IF_SLOW : STALE", "STALE")
             .inScenario("slow-storage/two-hosts-compete-while-reads-are-slow-too.txt")
             .causing("stalls"),
+        Mutant.of("headline: any snapshot proves that guests run")
+            .patch("daemon", "failover.ClusterOverview", ".filter(this::provesStates)", "")
+            .inScenario("slow-storage/two-hosts-compete-while-reads-are-slow-too.txt")
+            .causing("false-green"),
+        Mutant.of("headline: a host that has read no record is green")
+            .patch(
+                "daemon",
+                "failover.ClusterOverview",
+                "if (ports.records().isPresent()) {",
+                "if (cluster.isPresent()) {")
+            .inScenario("failover/the-whole-cluster-loses-its-power.txt")
+            .causing("false-green"),
         Mutant.of("guests: restarts are not counted")
             .patch("ha", "placement.Veto", "< GuestRecord.MAX_RESTARTS", "< Integer.MAX_VALUE")
             .inScenario("crashes/a-guest-crashes-too-often.txt")
