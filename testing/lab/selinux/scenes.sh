@@ -77,11 +77,11 @@ install)
   ok 'rpm --install --nodeps /root/leasehold-runtime.rpm /root/leasehold.rpm && semodule --list-modules' leasehold
   echo 'lock_manager = "lockd"' >>/etc/libvirt/qemu.conf
   ok "systemctl restart libvirtd; leasehold setup --yes --accept shared --no-ha --sanlock-format --no-watchdog $leases; :" 'libvirt asks for leases'
-  soon 'leasehold status' protected # a busy machine may answer too late for setup
+  soon 'leasehold status --json' '"joined"' # a busy machine may answer too late for setup
   define kvm; define qemu
   start qemu; end qemu ;;
 lockd)
-  soon 'leasehold status' protected
+  soon 'leasehold status --json' '"joined"'
   ok 'ps -o label= $(systemctl show --value -p MainPID leasehold)' :leasehold_t:
   ok 'stat -c %G /run/sanlock/sanlock.sock' sanlock
   ok 'leasehold check --accept shared' 'Nothing unsafe was found'

@@ -49,9 +49,12 @@ untold_incidents() {
 }
 
 # Another host than the one that has told of an incident may tell of its end.
+# The message that a host is back also ends the loss of its storage.
 open_incidents() {
   awk -F '|' -v momentary="^($momentary)\$" -v lasting="${lasting_incident-}" '
     $3 == "ok" { delete open[$5] }
+    $3 == "ok" && $5 == "host " cut_off { delete open["storage"] }
+    $3 != "ok" && $5 == "storage" { cut_off = $1 }
     $3 != "ok" && $4 !~ momentary && $5 != lasting { open[$5] = $0 }
     END { for (about in open) print open[about] }' sent
 }

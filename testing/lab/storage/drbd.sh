@@ -67,13 +67,12 @@ disk_copy() { copy_web_from "$share/$holder.disk"; }
 
 # Without fencing, the best that a host can say is that it has joined, and that only DRBD is wrong.
 is_protected() { on "$1" 'leasehold status --all' | grep -q 'because kvm. promises'; }
-status_says() { on "$1" 'leasehold status' | grep -q "$2"; } # HOST PATTERN
 
 # The configuration that the manual asks for. DRBD freezes both sides, and the one whose handler wins goes on.
 scene_cut_cable_with_fencing() {
   configure_drbd kvm1 resource-and-stonith
   configure_drbd kvm2 resource-and-stonith
-  await "$patience" status_says $other '^protected' || fail "DRBD with fencing is not accepted: $(on $other 'leasehold status')"
+  await "$patience" has_no_alarm $other || fail "DRBD with fencing is not accepted: $(on $other 'leasehold status')"
   before_fault
   rm -f "$share"/fence-*
   pull_cable $holder st

@@ -314,6 +314,7 @@ public final class ClusterOverview {
     if (ports.records().isPresent()) {
       report.covered(
           scheduler.decidedBy().filter(this::provesStates).isPresent()
+              && all.stream().noneMatch(it -> it.decision().reason() == GuestReason.RUNS_UNRECORDED)
               && cluster.filter(it -> isCovered(guests, it)).isPresent());
     }
     Map<String, Long> formerIds = new HashMap<>();
