@@ -48,11 +48,12 @@ final class PoolPart {
       String directory = Path.of(wanted.get()).toAbsolutePath().normalize().toString();
       addPool(plan, machine, directory, pools, sharing);
     } else if (!store.startsWith("/dev/")
-        && sharing.apply(store) == Sharing.SHARED
-        && pools.values().stream().noneMatch(it -> sharing.apply(it) == Sharing.SHARED)) {
+        && sharing.apply(store) != Sharing.LOCAL
+        && pools.values().stream()
+            .allMatch(it -> it.startsWith("/dev") || sharing.apply(it) == Sharing.LOCAL)) {
       Path beside = Path.of(store).resolveSibling("images");
       String example =
-          sharing.apply(beside.toString()) == Sharing.SHARED
+          sharing.apply(beside.toString()) != Sharing.LOCAL
               ? ShellWord.of(beside.toString())
               : "DIRECTORY";
       plan.note(

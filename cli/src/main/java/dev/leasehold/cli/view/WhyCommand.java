@@ -21,6 +21,7 @@ import dev.leasehold.ha.host.GuestFiles;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.linux.ImageProbe;
 import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.report.GuestText;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.StatusDocument;
@@ -288,6 +289,18 @@ public final class WhyCommand extends Subcommand {
     Instant now = HostPorts.clock().wallTime();
     if (down(subject, view, now).isPresent()) {
       return known;
+    }
+    Optional<WhyAnswer> local =
+        view.report().guests().stream()
+            .filter(it -> it.name().equals(subject.operand()) && it.localDisk().isPresent())
+            .findFirst()
+            .map(
+                it ->
+                    "guest %s is %s on host %s; %s"
+                        .formatted(it.name(), GuestText.state(it, now), it.host(), it.cause()))
+            .map(words -> WhyAnswer.ok(Printable.line(words), ""));
+    if (local.isPresent()) {
+      return known.isAlarming() ? known.and(List.of(local.get())) : local.get();
     }
     String where =
         view.directory().isDefault()
