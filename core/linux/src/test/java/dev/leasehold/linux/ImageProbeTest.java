@@ -3,12 +3,14 @@ package dev.leasehold.linux;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -54,5 +56,26 @@ class ImageProbeTest {
     Files.setAttribute(image, "unix:gid", gid);
     Files.setAttribute(image, "unix:mode", mode);
     return ImageProbe.access(image.toString(), QEMU).isDenied();
+  }
+
+  @Test
+  void aPathIsResolvedBeforeTheStorageBehindItsLinkIsTouched() throws Exception {
+    Path real = directory.toRealPath();
+    Files.createSymbolicLink(real.resolve("images"), Path.of("share/images"));
+    List<Path> steps = new ArrayList<>();
+
+    ImageProbe.resolve(real.resolve("images/web1.raw"), steps::add);
+
+    assertThat(steps.stream().distinct())
+        .containsExactly(real.resolve("images/web1.raw"), real.resolve("share/images/web1.raw"));
+  }
+
+  @Test
+  void onlyAnErrorOfTheStorageIsAFault() {
+    assertThat(ImageProbe.storageError(-Errno.EIO)).isPresent();
+    assertThat(ImageProbe.storageError(-Errno.ESTALE)).isPresent();
+    for (long result : new long[] {Errno.EIO, 0, -Errno.EACCES, -Errno.ENOENT, -Errno.EINVAL}) {
+      assertThat(ImageProbe.storageError(result)).isEmpty();
+    }
   }
 }

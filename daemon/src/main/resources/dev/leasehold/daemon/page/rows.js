@@ -11,7 +11,7 @@ const urgentFirst = (a, b) => a.urgency - b.urgency || isStopped(a) - isStopped(
 
 const GUEST_TONES = {
   running: "ok", active: "ok", paused: "warn", failing_over: "warn", waiting_for_host: "warn",
-  waiting_for_fencing: "bad", failed: "bad",
+  waiting_for_fencing: "bad", disk_unavailable: "bad", failed: "bad",
 };
 
 const HOST_TONES = {
@@ -21,7 +21,7 @@ const HOST_TONES = {
 
 export const needsAttention = row => row.urgency < URGENCY.ok;
 
-export const hasProcess = guest => ["running", "paused", "active"].includes(guest.state);
+export const hasProcess = guest => ["running", "paused", "disk_unavailable", "active"].includes(guest.state);
 
 /** Returns the rows of the guests, the most urgent first. */
 export function guestRows({ report, problems }) {

@@ -289,9 +289,33 @@ class LibvirtFaultsTest {
     assertThat(why).containsIgnoringWhitespaces(image + " has a file lock", "lslocks");
   }
 
+  @Test
+  @Order(10)
+  void aDiskThatHangsIsAnAlarmOnAllHostsUntilItAnswers() {
+    cluster.startOnA("stuck");
+    cluster.awaitState("stuck", "running");
+    try {
+      lab.fault("hang", LibvirtLab.IMAGES, "a");
+
+      assertThat(cluster.awaitEvent("a", "disk_unavailable", "stuck")).contains("stuck.raw");
+      assertThat(problems(cluster.report("a"), "disk_unavailable", "storage"))
+          .containsOnly(LibvirtLab.IMAGES);
+      cluster.awaitState("stuck", "disk_unavailable");
+      assertThat(lab.leasehold("b", "why", "stuck").failed().output())
+          .containsIgnoringWhitespaces(
+              "guest stuck cannot use its disk", "reboot --force --no-sync");
+    } finally {
+      lab.fault("ok", LibvirtLab.IMAGES, "a");
+    }
+
+    cluster.awaitEnd("a", "disk_unavailable", "stuck");
+    cluster.awaitState("stuck", "running");
+    assertThat(cluster.processes("stuck")).containsExactly("a");
+  }
+
   /** Host c is drained until host a counts as dead, so that host b is the only other candidate. */
   @Test
-  @Order(10) // This test switches host a off.
+  @Order(11) // This test switches host a off.
   void aHostWhoseLibvirtdHangsTakesNoGuest() {
     cluster.startOnA("lost");
     lab.leasehold("c", "drain").succeeded();
