@@ -111,7 +111,7 @@ record HostVerdict(LeaseUsage usage, List<Problem> problems) {
   }
 
   /**
-   * Returns the verdict on guests that run although libvirt asks nobody for leases. It is empty if
+   * Returns the verdict on a host of guests whose libvirt asks nobody for leases. It is empty if
    * the command was asked about another lease directory than this host's own.
    */
   private static Optional<HostVerdict> notSetUp(LocalHost host) {
@@ -122,13 +122,14 @@ record HostVerdict(LeaseUsage usage, List<Problem> problems) {
     HolderNames guests = new HolderNames();
     RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS)
         .forEach(guest -> guests.addGuest(guest.name()));
-    if (guests.isEmpty()) {
+    if (guests.isEmpty() && host.directory().origin() != LeaseDirectory.Origin.DAEMON) {
       return Optional.empty();
     }
+    String state = guests.isEmpty() ? "guests would start" : guests.describe("runs", "run");
     return Optional.of(
         failing(
             ProblemKind.DAEMON_DOWN,
-            guests.describe("runs", "run") + " without leases, because this host is not set up",
+            state + " without leases, because this host is not set up",
             SET_UP));
   }
 

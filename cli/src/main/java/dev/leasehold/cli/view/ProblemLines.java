@@ -63,7 +63,7 @@ final class ProblemLines {
         text.append("\n    ").append(incident.summary());
       }
       text.append("\n    what to do: ").append(incident.action().orElse("nothing at present"));
-      text.append("\n    - ").append(sentence(cause));
+      text.append("\n    - ").append(ProblemText.oneLine(ProblemText.message(cause.problem())));
     } else {
       text.append(
           headline.line().contains(cause.sentence())

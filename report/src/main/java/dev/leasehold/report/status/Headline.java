@@ -80,7 +80,9 @@ public record Headline(Level level, @JsonProperty("words") String line, boolean 
             List.of(
                 urgent.isEmpty() ? Level.OK : urgent.getFirst().level(),
                 guests.map(ClusterSummary::level).orElse(Level.OK),
-                isUnconfirmed || problems.stream().anyMatch(Problem::isMuted)
+                isUnconfirmed
+                        || !usage.isProtected()
+                        || problems.stream().anyMatch(Problem::isMuted)
                     ? Level.NOTICE
                     : Level.OK));
     boolean isSuccess =
@@ -118,6 +120,20 @@ public record Headline(Level level, @JsonProperty("words") String line, boolean 
       case 1 -> " (and 1 more problem)";
       default -> " (and " + incidents + " more problems)";
     };
+  }
+
+  /**
+   * Returns the headline for the time in which a host's heartbeat is overdue. Its guests are still
+   * listed as running, because the storage may only be slow.
+   */
+  Headline withLateHost(String host) {
+    if (level.isAlarming() || !isSuccess) {
+      return this;
+    }
+    String doubt =
+        "The heartbeat of %s is late, so it is not known whether its guests run".formatted(host);
+    return new Headline(
+        Collections.max(List.of(level, Level.NOTICE)), ProblemText.oneLine(doubt), true);
   }
 
   /** Sorts problems, the most urgent first, and notices and muted ones last. */

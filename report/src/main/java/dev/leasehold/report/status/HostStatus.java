@@ -190,7 +190,22 @@ public final class HostStatus {
         report()
             .filter(
                 it -> store.fault().isEmpty() && it.hasStoreAt(store.address().lockspacePath()));
-    return Headline.of(usage(), problems, cluster);
+    Headline headline = Headline.of(usage(), problems, cluster);
+    Optional<SeenHost> late =
+        store.hosts().stream()
+            .filter(
+                it ->
+                    it.age().heartbeat().liveness() == Liveness.LATE
+                        && it.liveness() == Liveness.ALIVE)
+            .filter(it -> guestsIn(cluster).stream().anyMatch(guest -> isRunningOn(guest, it)))
+            .filter(it -> !isOwn(it))
+            .findFirst();
+    return late.map(it -> headline.withLateHost(it.name())).orElse(headline);
+  }
+
+  private static boolean isRunningOn(Report.Guest guest, SeenHost host) {
+    return guest.state() == Report.Guest.State.RUNNING
+        && HostNames.mayBeOf(host.signed(), guest.host());
   }
 
   private List<Problem> problemsInStore() {
