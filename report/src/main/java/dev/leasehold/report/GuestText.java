@@ -6,7 +6,7 @@ import dev.leasehold.report.Report.Guest;
 import java.time.Instant;
 import java.util.Locale;
 
-/** The texts in the columns of the table of guests, for the terminal and the status page alike. */
+/** The texts in the columns of the table of guests. */
 public final class GuestText {
   private GuestText() {}
 

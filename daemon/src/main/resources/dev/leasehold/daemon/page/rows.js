@@ -11,7 +11,11 @@ const urgentFirst = (a, b) => a.urgency - b.urgency || isStopped(a) - isStopped(
 
 const GUEST_TONES = {
   running: "ok", active: "ok", paused: "warn", failing_over: "warn", waiting_for_host: "warn",
+<<<<<<< HEAD
   waiting_for_fencing: "bad", disk_unavailable: "bad", failed: "bad",
+=======
+  waiting_for_fencing: "bad", failed: "bad", disk_unavailable: "bad",
+>>>>>>> 012c2d95f (Show a guest without its disks in red on the page, and remove what only the former page used)
 };
 
 const HOST_TONES = {
@@ -28,7 +32,7 @@ export function guestRows({ report, problems }) {
   const isAlarm = problem => problem.guest && problem.severity === "critical" && !problem.muted;
   const inAlarm = new Set(problems.filter(isAlarm).map(problem => problem.guest));
   return report.guests.map(guest => {
-    // A guest that runs, but cannot use its disks, for example, is not shown in green.
+    // A guest that runs, but whose image was removed, for example, is not shown in green.
     const tone = hasProcess(guest) && inAlarm.has(guest.name) ? "bad" : GUEST_TONES[guest.state] ?? "none";
     const flaw = !guest.protected ? "bad" : guest.ha === "blocked" ? "warn" : "ok";
     return {

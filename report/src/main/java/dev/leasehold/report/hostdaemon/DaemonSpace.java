@@ -115,11 +115,6 @@ public record DaemonSpace(
     return unrenewed.toSeconds() > 2L * ioTimeout + 3;
   }
 
-  /** Whether the leases in this lockspace are at risk, or lost already. */
-  public boolean isAtRisk() {
-    return health == Health.AT_RISK || health == Health.LOST;
-  }
-
   /** Returns the time left until the leases are lost, unless a renewal succeeds. */
   public Duration lostIn() {
     return lostIn(unrenewed, ioTimeout, remaining);

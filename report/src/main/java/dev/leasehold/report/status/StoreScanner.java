@@ -140,7 +140,6 @@ final class StoreScanner {
    * @param lastSuccess when the hosts were read last, however long ago that was
    * @param isComplete whether every lease was read lately. Until then, a guest that was not found
    *     may still run
-   * @param leftOut how many leases were read, and not kept because of the {@link Limits}
    */
   record Scan(
       Optional<Head> head,
@@ -149,7 +148,6 @@ final class StoreScanner {
       Optional<Long> lastSuccess,
       List<LeaseLine> leases,
       boolean isComplete,
-      int leftOut,
       Optional<Fault> fault) {}
 
   StoreScanner(LeaseDirectory directory, ScanMode mode, Storage storage, Clock clock) {
@@ -301,8 +299,6 @@ final class StoreScanner {
         lastSuccess,
         leases.values().stream().flatMap(it -> it.line().stream()).toList(),
         head.isPresent() && !hasLeaseOlderThan(1),
-        (int)
-            leases.values().stream().filter(it -> it.line().isEmpty() && it.readAt() != 0).count(),
         isStuck(mode.timeout) || (reader.isEmpty() && threads == MAX_THREADS)
             ? Optional.of(unanswered())
             : fault);

@@ -63,7 +63,7 @@ class StatusReplyParserTest {
     assertThat(of(space("spaces", 960, "file_missing", "1")).health()).isEqualTo(Health.MISSING);
     DaemonSpace risk = of(space("spaces", 959, "renew_fail", "1"));
     assertThat(risk.health()).isEqualTo(Health.AT_RISK);
-    assertThat(risk.isAtRisk()).isTrue();
+
     assertThat(risk.unrenewed()).hasSeconds(41);
     assertThat(risk.lostIn()).hasSeconds(39);
     assertThat(risk.generation()).isEqualTo(7);

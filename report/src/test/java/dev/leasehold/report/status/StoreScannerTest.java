@@ -76,7 +76,6 @@ class StoreScannerTest {
     scanner.wantAllLeases(HostPorts.clock().bootNanos());
     StoreScanner.Scan scan = await(scanner, StoreScanner.Scan::isComplete);
     assertThat(scan.leases()).hasSize(3);
-    assertThat(scan.leftOut()).isEqualTo(2);
   }
 
   @Test
