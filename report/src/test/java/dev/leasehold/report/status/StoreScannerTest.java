@@ -71,7 +71,7 @@ class StoreScannerTest {
   }
 
   @Test
-  void leasesBeyondTheLimitAreCountedAndNotKept() throws Exception {
+  void leasesBeyondTheLimitAreNotKept() throws Exception {
     StoreScanner scanner = scannerOf(5, new StoreScanner.Limits(3, Set::of));
     scanner.wantAllLeases(HostPorts.clock().bootNanos());
     StoreScanner.Scan scan = await(scanner, StoreScanner.Scan::isComplete);
