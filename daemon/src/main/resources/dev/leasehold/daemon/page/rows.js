@@ -11,11 +11,7 @@ const urgentFirst = (a, b) => a.urgency - b.urgency || isStopped(a) - isStopped(
 
 const GUEST_TONES = {
   running: "ok", active: "ok", paused: "warn", failing_over: "warn", waiting_for_host: "warn",
-<<<<<<< HEAD
   waiting_for_fencing: "bad", disk_unavailable: "bad", failed: "bad",
-=======
-  waiting_for_fencing: "bad", failed: "bad", disk_unavailable: "bad",
->>>>>>> 012c2d95f (Show a guest without its disks in red on the page, and remove what only the former page used)
 };
 
 const HOST_TONES = {

@@ -158,7 +158,7 @@ class StatusBesideDaemonTest {
                   + holder.pid()
                   + " \\(sleep\\) is stopped at "
                   + CLOCK
-                  + " unless one does; |LOST(:| since) )")
+                  + " unless one does|LOST(:| since) )")
           .containsPattern("this host        (AT RISK|LOST): host id 5, not renewed for [0-9]+ s")
           .containsPattern("exclusive +5 (AT RISK|LOST) +" + holder.pid() + " ");
       box.query(text).expect(65);
