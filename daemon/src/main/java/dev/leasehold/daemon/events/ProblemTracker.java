@@ -342,7 +342,8 @@ public final class ProblemTracker {
     Map<String, Object> facts = new LinkedHashMap<>();
     facts.put(DaemonEvent.SEVERITY, Facts.text(problem.severity()));
     boolean isWorse = rank(problem).compareTo(course.notified) > 0 || course.isExceededBy(problem);
-    if (isWorse && notifications.take(budget)) {
+    // The other hosts learn only of announced problems, and one message tells of a whole storage.
+    if (isWorse && (problem.kind() == ProblemKind.DISK_UNAVAILABLE || notifications.take(budget))) {
       course.notifiedExtent = ProblemRules.extent(problem);
       course.notified = problem.severity();
       course.wasNotified = true;

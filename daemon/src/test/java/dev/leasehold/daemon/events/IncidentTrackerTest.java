@@ -300,4 +300,24 @@ class IncidentTrackerTest implements Clock {
     assertThat(stages()).containsExactly("host kvm1 over");
     assertThat(sent.getFirst().message()).contains("web0 was restarted", "web2 was restarted");
   }
+
+  @Test
+  void theSecondHangOfAShareWithManyGuestsIsToldAndPublished() {
+    Problem hang = ProblemKind.DISK_UNAVAILABLE.problem().with(Field.STORAGE, "/nas");
+    pass(10);
+    for (int round = 0; round < 2; round++) {
+      kvm2.own = IntStream.range(0, 12).mapToObj(i -> hang.with(Field.GUEST, "g" + i)).toList();
+      pass(60);
+      assertThat(kvm2.published.problems()).hasSize(12);
+      kvm2.own = List.of();
+      pass(60);
+    }
+
+    assertThat(stages())
+        .containsExactly(
+            "disks on /nas begun",
+            "disks on /nas over",
+            "disks on /nas begun",
+            "disks on /nas over");
+  }
 }
