@@ -23,6 +23,9 @@ final class IncidentCourse {
   /** A host that comes back quickly is found to have been away only after its guests' restarts. */
   private static final Duration LOOK_BACK = Duration.ofMinutes(2);
 
+  /** Hosts find the same failure of a host within this time. */
+  private static final Duration SAME_FAILURE = Duration.ofSeconds(30);
+
   final String id;
 
   /** The keys of the problems that were the cause. The incident lasts while one of them is open. */
@@ -51,7 +54,10 @@ final class IncidentCourse {
   /** When the incident was last as bad as its last message has said. */
   long confirmedAt;
 
-  private final Instant foundAt;
+  /** Messages from before this time are about an earlier absence of the incident's host. */
+  Instant toldAfter = Instant.MIN;
+
+  private Instant foundAt;
   private final Set<String> subjects = new HashSet<>();
   private final Map<String, Outage> outages = new TreeMap<>();
 
@@ -75,6 +81,23 @@ final class IncidentCourse {
 
     for (Problem problem : incident.problems()) {
       subjects.add(problem.get(Problem.Field.GUEST));
+    }
+  }
+
+  /**
+   * Begins the steps anew if the host has failed again since the last message. A guest that stays
+   * down keeps the incident open after its host is back.
+   */
+  void followNewAbsence(Instant now) {
+    boolean isAbsent =
+        cause.kind() == ProblemKind.HOST_SILENT || cause.kind() == ProblemKind.HOST_OFFLINE;
+    Instant failedAt = cause.time(Problem.Field.SINCE).orElse(Instant.MIN);
+    if (isAbsent && cause.needsAttention() && failedAt.isAfter(last.orElseThrow().at())) {
+      last = Optional.of(new Message(id, 0, since, failedAt, false, ""));
+      toldAfter = failedAt.minus(SAME_FAILURE);
+      foundAt = now;
+      hasRestarts = false;
+      outages.clear();
     }
   }
 
@@ -111,7 +134,8 @@ final class IncidentCourse {
   /** Returns a text, followed by what has happened to each guest. */
   String withGuests(String text) {
     List<String> clauses = new ArrayList<>(List.of(text));
-    clauses.addAll(GuestOutages.describe(outages.values(), since));
+    clauses.addAll(
+        GuestOutages.describe(outages.values(), toldAfter.isAfter(since) ? foundAt : since));
     return ProblemText.oneLine(String.join("; ", clauses));
   }
 }

@@ -275,6 +275,9 @@ public final class IncidentTracker {
   private void follow(Incident incident, Map<String, Announced> announced) {
     IncidentCourse course = courseOf(incident.id(), clock.wallTime());
     course.follow(incident);
+    if (course.toldStep() >= SETTLED) {
+      course.followNewAbsence(clock.wallTime());
+    }
     course.follow(outages);
     String causeKey = ProblemRules.key(course.cause);
     courses.values().stream().filter(it -> it != course).forEach(it -> it.causes.remove(causeKey));
@@ -475,6 +478,7 @@ public final class IncidentTracker {
             .orElse(Instant.MIN);
     return peers()
         .delivered(course.id)
+        .filter(it -> it.at().isAfter(course.toldAfter))
         .anyMatch(it -> !it.isEnd() && it.step() >= step && it.at().isAfter(lastEnd));
   }
 

@@ -320,4 +320,20 @@ class IncidentTrackerTest implements Clock {
             "disks on /nas begun",
             "disks on /nas over");
   }
+
+  @Test
+  void aSecondDeathIsToldWhileAGuestOfTheFirstIsStillDown() {
+    Problem down = about(ProblemKind.GUEST_DOWN, "kvm1").with(Field.GUEST, "web0");
+    pass(10);
+    guests = guests(State.FAILED, "kvm1", 0);
+    pass(200, OFFLINE, down);
+    pass(600, down);
+    sent.clear();
+
+    kvm1.isOn = false;
+    pass(100, SILENT, down);
+    pass(600, about(ProblemKind.HOST_OFFLINE, "kvm1"), down);
+
+    assertThat(stages()).containsExactly("host kvm1 worse", "host kvm1 settled");
+  }
 }
