@@ -120,7 +120,7 @@ public final class IncidentTracker {
         course.causes.add(event.about());
       }
     }
-    publish();
+    republish(events.problems().announced());
   }
 
   private void resume(DaemonEvent event, Message message) {
@@ -128,6 +128,7 @@ public final class IncidentTracker {
     course.last = Optional.of(message);
     course.toldCause = Facts.problem(event);
     course.cause = course.toldCause.orElse(course.cause);
+    course.causes.add(ProblemRules.key(course.cause));
   }
 
   /** A message of an earlier daemon counts as delivered, because this daemon would repeat it. */
@@ -452,8 +453,16 @@ public final class IncidentTracker {
     Instant now = clock.wallTime();
     boolean isOwnStorage = course.id.equals(Incidents.STORAGE);
     if (step == Message.OVER) {
+      // An incident that only an earlier daemon has found may have ended while this host was away.
+      Instant earliest =
+          course
+              .last
+              .filter(_ -> course.summary.isEmpty() && !course.hasRestarts)
+              .map(Message::at)
+              .filter(now.minus(SAME_END)::isAfter)
+              .orElse(now.minus(SAME_END));
       Predicate<Message> isSameEnd =
-          it -> it.isEnd() && it.at().isAfter(course.since) && it.at().isAfter(now.minus(SAME_END));
+          it -> it.isEnd() && it.at().isAfter(course.since) && it.at().isAfter(earliest);
       return peers().delivered(course.id).anyMatch(isSameEnd)
           || (isOwnStorage
               && peers()

@@ -47,6 +47,7 @@ class IncidentTrackerTest implements Clock {
     private boolean isOn = true;
     private boolean hasStorage = true;
     private boolean canDeliver = true;
+    private boolean isUndecided;
     private List<Problem> own = List.of();
     private PublishedAlarms published = PublishedAlarms.NONE;
     private EventLog events;
@@ -93,7 +94,7 @@ class IncidentTrackerTest implements Clock {
                 .toList();
         events.incidents().setPeers(new Peers(name, others));
       }
-      events.problems().update(found, _ -> false);
+      events.problems().update(found, _ -> isUndecided);
       events.incidents().update(report(events.problems().shown(found)));
       events.flush(Duration.ofMinutes(1));
     }
@@ -335,5 +336,41 @@ class IncidentTrackerTest implements Clock {
     pass(600, about(ProblemKind.HOST_OFFLINE, "kvm1"), down);
 
     assertThat(stages()).containsExactly("host kvm1 worse", "host kvm1 settled");
+  }
+
+  @Test
+  void restartedDaemonsSendNoEndWhileTheFinderHasYetToLookAgain() {
+    kvm2.own = List.of(ProblemKind.SETUP_FLAW.problem());
+    pass(60);
+    hosts.forEach(it -> it.events = it.newDaemon());
+    kvm2.own = List.of();
+    kvm2.isUndecided = true;
+    pass(120);
+
+    assertThat(stages()).containsExactly("setup_flaw on kvm2 begun");
+  }
+
+  @Test
+  void aNewDaemonPublishesItsOpenProblemsBeforeItsFirstPoll() {
+    kvm2.own = List.of(DENIED);
+    pass(60);
+
+    assertThat(kvm2.newDaemon().incidents().published().problems())
+        .extracting(Problem::kind)
+        .containsExactly(DENIED.kind());
+  }
+
+  @Test
+  void aHostThatComesBackDoesNotRepeatAnEndThatItHasMissed() {
+    kvm2.own = List.of(DENIED);
+    pass(60);
+    kvm3.isOn = false;
+    kvm2.own = List.of();
+    pass(600);
+    kvm3.isOn = true;
+    kvm3.events = kvm3.newDaemon();
+    pass(120);
+
+    assertThat(stages()).containsExactly("image_denied db begun", "image_denied db over");
   }
 }
