@@ -441,11 +441,13 @@ public final class IncidentTracker {
     Optional<String> absent = Incidents.hostOf(course.id);
     // A host without its storage cannot learn what the other hosts have sent.
     boolean isCutOff = course.id.startsWith(Incidents.STORAGE) && step != Message.OVER;
-    if (isCutOff || !peers().canNotify() || events.notifier().isEmpty()) {
+    Optional<String> finder = course.finder(peers().ownName());
+    // The finder does not wait, because its problem may be over at the next poll.
+    boolean isFinder = finder.equals(Optional.of(peers().ownName()));
+    if (isCutOff || isFinder || !peers().canNotify() || events.notifier().isEmpty()) {
       return absent.isPresent() ? GATHERING : Duration.ZERO;
     }
-    return GATHERING.plus(
-        TURN.multipliedBy(peers().countAhead(course.finder(peers().ownName()), absent)));
+    return GATHERING.plus(TURN.multipliedBy(peers().countAhead(finder, absent)));
   }
 
   /** Whether other hosts have told, or are going to tell, all that a message would say. */

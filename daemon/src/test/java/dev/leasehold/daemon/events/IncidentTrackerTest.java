@@ -373,4 +373,15 @@ class IncidentTrackerTest implements Clock {
 
     assertThat(stages()).containsExactly("image_denied db begun", "image_denied db over");
   }
+
+  @Test
+  void anAlarmThatIsOverAtTheNextPollIsTold() {
+    pass(10);
+    kvm2.own = List.of(DENIED);
+    pass(2);
+    kvm2.own = List.of();
+    pass(120);
+
+    assertThat(stages()).containsExactly("image_denied db begun", "image_denied db over");
+  }
 }
