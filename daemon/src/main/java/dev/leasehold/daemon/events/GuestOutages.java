@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
@@ -70,7 +71,9 @@ final class GuestOutages {
         running.put(guest.name(), guest);
       }
     }
-    running.keySet().retainAll(guests.stream().map(Guest::name).collect(Collectors.toSet()));
+    Set<String> names = guests.stream().map(Guest::name).collect(Collectors.toSet());
+    running.keySet().retainAll(names);
+    outages.keySet().retainAll(names);
   }
 
   /** Returns the outages that have lasted until a time, or longer. */
@@ -104,9 +107,11 @@ final class GuestOutages {
         restarted.add(guest.name() + " is stopped");
       } else if (outage.restart().isPresent()) {
         long seconds = Math.max(0, Duration.between(since, outage.restart().get()).toSeconds());
+        // After a power cut of the whole site, no daemon has seen the beginning of the outage.
+        String bound = outage.formerStart().isPresent() ? "about" : "at least";
         restarted.add(
-            "%s was restarted on %s after about %d s"
-                .formatted(guest.name(), guest.host(), seconds));
+            "%s was restarted on %s after %s %d s"
+                .formatted(guest.name(), guest.host(), bound, seconds));
       } else {
         continued.addGuest(guest.name());
       }

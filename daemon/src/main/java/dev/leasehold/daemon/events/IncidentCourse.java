@@ -103,6 +103,7 @@ final class IncidentCourse {
 
   /** Keeps the outages of this incident's guests. A later outage does not replace an ended one. */
   void follow(GuestOutages all) {
+    outages.values().removeIf(it -> it.end().isEmpty()); // The guest may have been deleted since.
     for (Outage outage : all.lastingUntil(hasRestarts ? foundAt.minus(LOOK_BACK) : foundAt)) {
       boolean belongs =
           id.equals(Incidents.STORAGE)

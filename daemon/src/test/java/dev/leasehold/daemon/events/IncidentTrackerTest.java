@@ -384,4 +384,25 @@ class IncidentTrackerTest implements Clock {
 
     assertThat(stages()).containsExactly("image_denied db begun", "image_denied db over");
   }
+
+  @Test
+  void aDeletedGuestIsNotSaidToBeDown() {
+    guests = guests(State.FAILED, "kvm1", 0);
+    pass(60, SILENT);
+    guests = List.copyOf(guests(State.RUNNING, "kvm1", 0).subList(0, 1));
+    pass(60);
+
+    assertThat(stages()).endsWith("host kvm1 over");
+    assertThat(sent.getLast().message()).contains("web0").doesNotContain("web1");
+  }
+
+  @Test
+  void aDaemonThatHasNeverSeenAGuestRunGivesOnlyALowerBoundOfItsDowntime() {
+    guests = guests(State.FAILING_OVER, "kvm1", 0);
+    pass(12);
+    restartOn(kvm1);
+    pass(120);
+
+    assertThat(sent.getLast().message()).contains("web0 was restarted on kvm1 after at least 12 s");
+  }
 }
