@@ -31,8 +31,11 @@ public record Peers(String ownName, List<Peer> all) {
     return all.stream().filter(it -> !it.isGone());
   }
 
+  /** A reinstalled host has left an older offer under its name. */
   Optional<Peer> named(String name) {
-    return all.stream().filter(it -> it.name().equals(name)).findFirst();
+    return all.stream()
+        .filter(it -> it.name().equals(name))
+        .min(Comparator.comparing(Peer::isGone));
   }
 
   List<Problem> problems() {

@@ -405,4 +405,12 @@ class IncidentTrackerTest implements Clock {
 
     assertThat(sent.getLast().message()).contains("web0 was restarted on kvm1 after at least 12 s");
   }
+
+  @Test
+  void theOldOfferOfAReinstalledHostDoesNotMakeItAbsent() {
+    Peers.Peer present = new Peers.Peer("kvm1", false, PublishedAlarms.NONE);
+    Peers.Peer former = new Peers.Peer("kvm1", true, PublishedAlarms.NONE);
+
+    assertThat(new Peers("kvm2", List.of(former, present)).named("kvm1")).contains(present);
+  }
 }
