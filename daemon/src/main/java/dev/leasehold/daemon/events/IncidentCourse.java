@@ -91,7 +91,8 @@ final class IncidentCourse {
   void followNewAbsence(Instant now) {
     boolean isAbsent =
         cause.kind() == ProblemKind.HOST_SILENT || cause.kind() == ProblemKind.HOST_OFFLINE;
-    Instant failedAt = cause.time(Problem.Field.SINCE).orElse(Instant.MIN);
+    // The time may come from the clock of the absent host, which may have been ahead.
+    Instant failedAt = cause.time(Problem.Field.SINCE).filter(now::isAfter).orElse(Instant.MIN);
     if (isAbsent && cause.needsAttention() && failedAt.isAfter(last.orElseThrow().at())) {
       last = Optional.of(new Message(id, 0, since, failedAt, false, ""));
       toldAfter = failedAt.minus(SAME_FAILURE);
