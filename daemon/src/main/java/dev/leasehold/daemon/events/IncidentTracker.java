@@ -391,7 +391,8 @@ public final class IncidentTracker {
       return course.toldStep() < LEASES_LOST
           ? again
           : again
-              + "; it had lost them, and its guests without HA stay stopped until you start them";
+              + "; it had lost them, and guests that are not restarted automatically"
+              + " stay stopped until you start them";
     }
     return ProblemText.end(course.cause);
   }
