@@ -157,7 +157,8 @@ class EventLogTest {
     events.atRisk(LS, Duration.ofSeconds(30));
     assertThat(lines())
         .containsExactly(
-            "ERROR event=lease_at_risk lockspace=\"LS\" msg=\"this host"
+            "ERROR event=lease_at_risk lockspace=\"LS\" incident=\"storage in LS\""
+                + " msg=\"this host"
                 + " cannot renew its leases; they are lost at TIME unless it can by then\"");
     assertThat(events.count("lease_at_risk")).isEqualTo(1);
     assertThat(events.count("host_dead")).isZero();
@@ -169,7 +170,8 @@ class EventLogTest {
     events.cannotJoin(LS, "the storage does not answer");
     assertThat(lines())
         .containsExactly(
-            "ERROR event=lease_lost lockspace=\"LS\" msg=\"the leases of this host are lost, and"
+            "ERROR event=lease_lost lockspace=\"LS\" incident=\"storage in LS\""
+                + " msg=\"the leases of this host are lost, and"
                 + " guests that have them are stopped: no renewal for 80 s\"",
             "WARNING the storage does not answer; retrying");
   }
@@ -184,7 +186,8 @@ class EventLogTest {
             line ->
                 assertThat(line)
                     .isEqualTo(
-                        "ERROR event=join_failed lockspace=\"LS\" msg=\"no guest can be started"
+                        "ERROR event=join_failed lockspace=\"LS\" incident=\"storage in LS\""
+                            + " msg=\"no guest can be started"
                             + " here: host id 1 is in use by host kvm1\""),
             line -> assertThat(line).startsWith("WARNING the storage does not answer"),
             line -> assertThat(line).startsWith("INFO event=lockspace_joined "));
@@ -244,7 +247,9 @@ class EventLogTest {
             "WARNING event=holder_killed"
                 + guest
                 + "guest web1 is killed, because its leases are lost\"",
-            "ERROR event=holder_stuck lockspace=\"LS\" pid=4243 msg=\"process 4243" + stuck);
+            "ERROR event=holder_stuck lockspace=\"LS\" pid=4243 incident=\"storage in LS\""
+                + " msg=\"process 4243"
+                + stuck);
   }
 
   @Test
@@ -263,7 +268,7 @@ class EventLogTest {
         .containsExactly(
             "host_silent: host_silent kvm2 in LS",
             "fence_failed: fence_failed kvm2 in LS",
-            "host_dead: host_silent kvm2 in LS");
+            "host_dead: host kvm2 in LS");
   }
 
   /** Whether the problem of the first host may persist while the engine has these views. */
@@ -386,7 +391,9 @@ class EventLogTest {
     registry.writesMayLand(LS, new LateWriter(4243, "process 4243", ""), Optional.empty());
     List<String> told = lines();
     assertThat(told.getFirst())
-        .startsWith("ERROR event=late_writes lockspace=\"LS\" pid=4242 msg=\"process 4242 (guest")
+        .startsWith(
+            "ERROR event=late_writes lockspace=\"LS\" pid=4242 incident=\"storage in LS\""
+                + " msg=\"process 4242 (guest")
         .contains("nas:/images (nfs4)", "reset at TIME unless");
     assertThat(told.getLast()).contains("there is no watchdog", "Power it off");
     assertThat(registry.problems()).hasSize(2);
