@@ -596,7 +596,9 @@ public final class ClusterOverview {
     return hosts.isEmpty() || hosts.size() < leaving.size()
         ? failover
         : failover.with(
-            Field.DESTINATION, Placement.listed(hosts.stream().distinct().sorted().toList()));
+            Field.DESTINATION,
+            Placement.listed(hosts.stream().distinct().sorted().toList())
+                .replaceFirst(", ([^ ]+)$", " and $1"));
   }
 
   private static Problem upcomingFailover(List<Guest> ofOneHost) {

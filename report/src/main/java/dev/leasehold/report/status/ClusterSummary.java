@@ -31,6 +31,8 @@ final class ClusterSummary {
           ProblemKind.FAILOVER_FAILS,
           ProblemKind.GUEST_RECORD_DAMAGED);
 
+  private static final String COVER_UNKNOWN = ", but it is not yet known whether a host may fail";
+
   private final Report report;
 
   /** The guests that were not stopped on purpose. */
@@ -74,7 +76,12 @@ final class ClusterSummary {
 
   /** Returns both answers as one sentence, which is safe to print. */
   String sentence() {
-    return Printable.line(started.isEmpty() ? guests() : guests() + cover());
+    if (started.isEmpty()) {
+      return guests();
+    }
+    // The guests of a host that was not seen to renew lately are still listed as running.
+    boolean isUnconfirmed = allRun() && cover().equals(COVER_UNKNOWN) && !mayLackGuests();
+    return Printable.line((isUnconfirmed ? "No guest is known to be down" : guests()) + cover());
   }
 
   private static boolean runs(Guest guest) {
@@ -124,11 +131,10 @@ final class ClusterSummary {
       return withoutHa == 1 ? ", without HA" : ", all without HA";
     }
     // The failover check covers only the guests that run.
-    if (mayLackGuests() || started.stream().anyMatch(it -> !runs(it) && it.ha() != Guest.Ha.OFF)) {
-      return ", and it is not known whether a host may fail";
-    }
-    if (!report.host().covered().orElse(false)) {
-      return ", but the failover check has yet to show that a host may fail";
+    if (mayLackGuests()
+        || !report.host().covered().orElse(false)
+        || started.stream().anyMatch(it -> !runs(it) && it.ha() != Guest.Ha.OFF)) {
+      return COVER_UNKNOWN;
     }
     String exempt = withoutHa == 1 ? "1 guest has" : withoutHa + " guests have";
     return ", and any one host may fail" + (withoutHa == 0 ? "" : ", but " + exempt + " no HA");

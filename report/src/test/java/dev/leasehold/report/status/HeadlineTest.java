@@ -65,9 +65,10 @@ class HeadlineTest {
     Report report = cluster(State.RUNNING, Ha.ON).build();
     Headline unchecked = Headline.of(USAGE, List.of(), Optional.of(report));
     assertThat(unchecked.line())
-        .endsWith("the failover check has yet to show that a host may fail");
+        .isEqualTo("No guest is known to be down, but it is not yet known whether a host may fail");
     assertThat(unchecked.level()).isNotEqualTo(Level.OK);
-    assertThat(headline(State.UNKNOWN, Ha.ON).line()).contains("(1 unknown), and it is not known");
+    assertThat(headline(State.UNKNOWN, Ha.ON).line())
+        .contains("(1 unknown), but it is not yet known");
   }
 
   @Test
