@@ -156,7 +156,8 @@ public final class ProblemText {
           guests.describe("cannot use its disks on ", "cannot use their disks on ")
               + first.get(Field.STORAGE));
     }
-    return oneLine(message(first));
+    boolean areSeveral = first.kind() == ProblemKind.GUEST_HALTED && alike.size() > 1;
+    return oneLine((areSeveral ? alike.size() + " guests are halted; " : "") + message(first));
   }
 
   /** Says in one line what to do, and on which host; empty if the problem needs no attention. */
@@ -531,7 +532,7 @@ public final class ProblemText {
           "this host renews its leases" + in + " again";
       case JOIN_FAILED -> "guests of this host can get leases" + in + " again";
       case LEASE_LOST ->
-          "guests of this host can get leases%s again; those without HA stay stopped until you start them"
+          "guests of this host can get leases%s again; those that are not restarted automatically stay stopped until you start them"
               .formatted(in);
       case STORAGE_FULL, STORAGE_NEARLY_FULL ->
           "the storage of " + subject + " has free space again";

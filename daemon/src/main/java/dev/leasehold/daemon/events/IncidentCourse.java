@@ -31,6 +31,9 @@ final class IncidentCourse {
   /** The keys of the problems that were the cause. The incident lasts while one of them is open. */
   final Set<String> causes = new HashSet<>();
 
+  /** The names of the guests that the problems were about. */
+  final Set<String> subjects = new HashSet<>();
+
   Instant since;
   Problem cause = ProblemKind.OTHER.problem();
 
@@ -58,7 +61,7 @@ final class IncidentCourse {
   Instant toldAfter = Instant.MIN;
 
   private Instant foundAt;
-  private final Set<String> subjects = new HashSet<>();
+
   private final Map<String, Outage> outages = new TreeMap<>();
 
   IncidentCourse(String id, Instant since, Instant now, long nanos) {

@@ -394,7 +394,9 @@ public final class IncidentTracker {
               + "; it had lost them, and guests that are not restarted automatically"
               + " stay stopped until you start them";
     }
-    return ProblemText.end(course.cause);
+    boolean isOfSeveral =
+        course.cause.kind() == ProblemKind.GUEST_HALTED && course.subjects.size() > 1;
+    return ProblemText.end(course.cause) + (isOfSeveral ? ", nor are the others" : "");
   }
 
   // ---- whose turn it is ----

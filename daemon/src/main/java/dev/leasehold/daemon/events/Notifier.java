@@ -182,9 +182,11 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
     return problem;
   }
 
-  /** Whether an event is to be sent. Sending the command's own failure could repeat it. */
+  /** Whether an event is to be sent. The failure of this host's command is left to other hosts. */
   public static boolean wants(DaemonEvent event) {
-    return event.notifies() && !event.topic().equals(ProblemKind.NOTIFY_FAILS.text());
+    return event.notifies()
+        && (!event.topic().equals(ProblemKind.NOTIFY_FAILS.text())
+            || event.facts().containsKey(Facts.text(Problem.Field.REPORTED_BY)));
   }
 
   /** Runs {@code notify_command}, and returns why it has failed; empty if it has succeeded. */

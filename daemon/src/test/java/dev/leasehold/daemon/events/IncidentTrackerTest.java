@@ -279,6 +279,18 @@ class IncidentTrackerTest implements Clock {
   }
 
   @Test
+  void aFullShareThatHaltsManyGuestsIsOneIncident() {
+    Problem halted = ProblemKind.GUEST_HALTED.problem().with(Field.HALT, "no_space");
+    kvm2.own = IntStream.range(0, 8).mapToObj(i -> halted.with(Field.GUEST, "vm" + i)).toList();
+    pass(120);
+    kvm2.own = List.of();
+    pass(120);
+
+    assertThat(stages())
+        .containsExactly("halted guests on kvm2 begun", "halted guests on kvm2 over");
+  }
+
+  @Test
   void aSecondFaultOfTheSameHostIsToldAgain() {
     pass(10);
     for (int i = 0; i < 2; i++) {

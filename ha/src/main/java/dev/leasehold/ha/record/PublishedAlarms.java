@@ -90,16 +90,25 @@ public record PublishedAlarms(List<Problem> problems, boolean canNotify, List<Me
     return problems.stream().map(it -> it.with(Field.REPORTED_BY, host)).toList();
   }
 
-  static PublishedAlarms in(Fields offer) throws DamagedRecordException {
-    List<Problem> problems = new ArrayList<>();
-    for (Fields problem : offer.items("problem")) {
-      problems.add(problemIn(problem));
+  /** Alarms that cannot be parsed are left out, because failover needs the rest of the offer. */
+  static PublishedAlarms in(Fields offer) {
+    try {
+      List<Problem> problems = new ArrayList<>();
+      for (Fields problem : offer.items("problem")) {
+        problems.add(problemIn(problem));
+      }
+      List<Message> messages = new ArrayList<>();
+      for (Fields message : offer.items("message")) {
+        messages.add(Message.in(message));
+      }
+      return new PublishedAlarms(problems, offer.find("can_notify").isPresent(), messages);
+    } catch (DamagedRecordException e) {
+      Problem unknown =
+          ProblemKind.RECORD_FAILS
+              .problem()
+              .because("its alarms cannot be read here: " + e.getMessage());
+      return new PublishedAlarms(List.of(unknown), false, List.of());
     }
-    List<Message> messages = new ArrayList<>();
-    for (Fields message : offer.items("message")) {
-      messages.add(Message.in(message));
-    }
-    return new PublishedAlarms(problems, offer.find("can_notify").isPresent(), messages);
   }
 
   /** A later version may publish kinds and fields that this version does not know. */

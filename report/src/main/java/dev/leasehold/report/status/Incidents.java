@@ -188,7 +188,12 @@ public final class Incidents {
     String id = (kind.text() + " " + problem.subject()).strip();
     return switch (kind) {
       case DISK_UNAVAILABLE -> DISKS + problem.get(Field.STORAGE);
-      case GUEST_DOWN, GUEST_HALTED -> "guest " + problem.subject();
+      case GUEST_DOWN -> "guest " + problem.subject();
+      // A full or failing share halts many guests at once.
+      case GUEST_HALTED ->
+          List.of("io_error", "no_space").contains(problem.get(Field.HALT))
+              ? "halted guests on " + finder(problem)
+              : "guest " + problem.subject();
       case LIBVIRT_UNPROTECTED, HOST_UNPROTECTED -> "libvirt on " + hostOf(problem);
       case GUEST_WITHOUT_LEASES -> kind.text() + " on " + hostOf(problem);
       case SETTINGS_PENDING, STORAGE_NEARLY_FULL, STORAGE_SPLIT, NO_ROOM_FOR_LEASES -> kind.text();
