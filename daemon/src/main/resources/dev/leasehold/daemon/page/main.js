@@ -61,6 +61,7 @@ function drawPage() {
   drawProgress();
   if (!view) return;
   const { status } = view;
+  document.body.classList.toggle("not-current", Boolean(status.not_current));
   const host = status.report.host.name;
   const alarm = isOld() ? "Out of date" : status.verdict.level !== "ok" && splitVerdict(status.verdict)[0];
   document.title = `${alarm || "High availability"} – ${host}`;

@@ -11,7 +11,7 @@ const TONES = { ok: "ok", notice: "info", warning: "warn", critical: "bad", unkn
 const MAX_CONSEQUENCES = 8;
 
 /** A message names a command in double quotes, or after a colon and up to the end of the clause. */
-const PROGRAM = String.raw`(?:leasehold|virsh|systemctl|journalctl|modprobe|chown|chmod|kill(?= -))`;
+const PROGRAM = String.raw`(?:leasehold|virsh|systemctl|journalctl|modprobe|reboot(?= -)|chown|chmod|kill(?= -))`;
 const CALL = String.raw`${PROGRAM}(?: (?:'[^']*'|\\'|[^\s,;()'".\\]|\.(?=\S))+)+`;
 const COMMAND = new RegExp(String.raw`"(${CALL})"|(?<=: )(${CALL}(?:(?:;| &&) ${CALL})*)(?=$|[,;.)])`);
 
@@ -52,9 +52,10 @@ function openIncident({ id, level, summary, action, since, problems }, view, isO
   return el("li", { class: "incident", "data-key": id },
     icon(TONES[level]),
     el("div", {},
-      el("p", {}, muted(cause), withCommands(summary),
-        since && el("span", { class: "soft small whole since" }, `since ${clock(since, view.status)}`)),
-      action && el("p", { class: "remedy" }, withCommands(action))),
+      // The verdict may have quoted the summary already.
+      el("p", {}, muted(cause), !(since && view.status.verdict.words.includes(summary)) && [withCommands(summary), " "],
+        since && el("span", { class: "soft small whole" }, `since ${clock(since, view.status)}`)),
+      (action || id.startsWith("host ")) && el("p", { class: "remedy" }, withCommands(action ?? "nothing at present"))),
     cause && buttons(cause, view, isOld),
     consequences.length && el("ul", { class: "consequences" },
       consequences.slice(0, MAX_CONSEQUENCES).map(consequence),
@@ -75,7 +76,8 @@ export function drawVerdict(view, isOld) {
   const [heading, rest] = splitVerdict(verdict);
   byId("summary").className = `card ${tone}`;
   draw(byId("verdict"), icon(tone),
-    el("div", {}, el("h2", {}, isOld && "Last known: ", prose(heading)), rest && el("p", {}, withCommands(rest))));
+    el("div", {}, el("h2", { class: !view.hosts.some(host => heading.startsWith(`${host.name} `)) && "sentence" },
+      isOld && "Last known: ", prose(heading)), rest && el("p", {}, withCommands(rest))));
 
   const [open, openPages] = openPager.split(incidents.filter(it => !it.ended));
   draw(byId("incidents"),
