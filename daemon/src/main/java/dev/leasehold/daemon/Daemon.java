@@ -31,7 +31,7 @@ import dev.leasehold.daemon.startup.ConfigurationFiles;
 import dev.leasehold.daemon.startup.EventSetup;
 import dev.leasehold.daemon.startup.HeapTrimmer;
 import dev.leasehold.daemon.startup.RunDirectory;
-import dev.leasehold.daemon.status.ProblemSurvey;
+import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.daemon.systemd.KeptSockets;
 import dev.leasehold.daemon.systemd.KeptWdmd;
 import dev.leasehold.daemon.systemd.OutageFiles;
@@ -93,7 +93,7 @@ final class Daemon {
   private final ServiceManager service;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final CompletableFuture<GracefulShutdown> gracefulShutdown = new CompletableFuture<>();
-  private final CompletableFuture<ProblemSurvey> survey = new CompletableFuture<>();
+  private final CompletableFuture<DaemonView> survey = new CompletableFuture<>();
   private final OpenServices services = new OpenServices();
   private boolean handlesSignals;
 
@@ -201,7 +201,7 @@ final class Daemon {
               events,
               () -> tracked(report(recovery, problems), events),
               () -> ended.complete(null));
-      survey.complete(new ProblemSurvey(ServiceWiring.view(context, configuration.settings())));
+      survey.complete(ServiceWiring.view(context, configuration.settings()));
       try {
         startParts(context, directory, problems);
         ready(context.manager());

@@ -88,7 +88,9 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
         ended.shutdown(false);
         RebindingListener listener = listener(sanlock.get(), all);
         reportServer =
-            ReportServer.start(listener.path(), this::report, all, ports.tasks(), log::warn);
+            ReportServer.start(
+                new ReportServer.Beside(listener.path(), all, ports.tasks(), log::warn),
+                this::report);
         new SanlockServer(listener, ended, new Side(), ServerLimits.DEFAULT).start();
       }
       service.ready("CANNOT START, refuses everything: " + why);

@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
+import java.math.BigInteger;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -41,6 +42,13 @@ public record Report(
     List<Problem> problems,
     List<Problem> problemsOfOthers,
     List<EndedIncident> endedIncidents) {
+  /** The version of the format. It rises only when a member is removed or changes its meaning. */
+  public static final int VERSION = 1;
+
+  /** Returns {@link #VERSION}, which the JSON has as a member. */
+  public int version() {
+    return VERSION;
+  }
 
   /** Returns this report with other problems. */
   public Report withProblems(List<Problem> others) {
@@ -90,10 +98,13 @@ public record Report(
    */
   public record ThisHost(
       String name,
-      Optional<Problem> obstacle,
+      Optional<Obstacle> obstacle,
       Optional<Instant> joinedBy,
       Optional<String> watchdogOff,
       Optional<Boolean> covered) {}
+
+  /** Why the lease store cannot be joined, and whether that is because its storage hangs. */
+  public record Obstacle(String cause, boolean storageHangs) {}
 
   /**
    * A host of the cluster, as it describes itself.
@@ -101,16 +112,16 @@ public record Report(
    * @param hostId its host id in the lease store
    * @param version its version of Leasehold
    * @param fireTimeout the longest time, in seconds, that its watchdog takes to reset it
-   * @param room the memory that it has for further guests, in MiB
+   * @param roomMib the memory that it has for further guests, in MiB
    */
   public record Host(
       long hostId,
-      long generation,
+      BigInteger generation,
       String name,
       String version,
-      boolean hasWatchdog,
+      boolean watchdog,
       int fireTimeout,
-      long room) {}
+      long roomMib) {}
 
   /**
    * Whether and how the guests of this host would survive an outage of the storage of the store
@@ -259,19 +270,7 @@ public record Report(
 
     /** Returns this guest with another cause. */
     public Guest because(String other) {
-      return new Guest(
-          name,
-          uuid,
-          state,
-          host,
-          isProtected,
-          ha,
-          failoverAt,
-          other,
-          home,
-          localDisk,
-          memoryMib,
-          runningSince);
+      return with(state, isProtected, other);
     }
 
     /** Whether the guest is known to have a process on its host. */
@@ -280,32 +279,16 @@ public record Report(
           .contains(state);
     }
 
-    private Guest withoutDisks(String why) {
+    private Guest with(State newState, boolean nowProtected, String newCause) {
       return new Guest(
           name,
           uuid,
-          State.DISK_UNAVAILABLE,
+          newState,
           host,
-          isProtected,
+          nowProtected,
           ha,
           failoverAt,
-          why,
-          home,
-          localDisk,
-          memoryMib,
-          runningSince);
-    }
-
-    private Guest unprotected() {
-      return new Guest(
-          name,
-          uuid,
-          state,
-          host,
-          false,
-          ha,
-          failoverAt,
-          cause,
+          newCause,
           home,
           localDisk,
           memoryMib,
@@ -364,7 +347,7 @@ public record Report(
     private final List<Problem> problems = new ArrayList<>();
     private final List<Problem> problemsOfOthers = new ArrayList<>();
     private final List<EndedIncident> endedIncidents = new ArrayList<>();
-    private Optional<Problem> obstacle = Optional.empty();
+    private Optional<Obstacle> obstacle = Optional.empty();
     private Optional<Instant> joinedBy = Optional.empty();
     private Optional<String> watchdogOff = Optional.empty();
     private Optional<Boolean> covered = Optional.empty();
@@ -384,7 +367,7 @@ public record Report(
 
     /** Sets {@link ThisHost#obstacle}. */
     public void obstacle(Problem found) {
-      obstacle = Optional.of(found);
+      obstacle = Optional.of(new Obstacle(found.get(Field.CAUSE), found.isUnreachable()));
     }
 
     /** Sets {@link ThisHost#joinedBy}. */
@@ -459,7 +442,7 @@ public record Report(
       Stream<Guest> listed =
           guests.stream().filter(it -> it.uuid().isPresent() || !unrecorded.contains(it.name()));
       return Stream.concat(listed, unrecorded.stream().map(this::withoutRecord))
-          .map(guest -> unprotected.contains(guest.name()) ? guest.unprotected() : guest)
+          .map(it -> unprotected.contains(it.name()) ? it.with(it.state(), false, it.cause()) : it)
           .map(this::withStateOfDisks)
           .sorted(Comparator.comparing(Guest::name))
           .toList();
@@ -474,7 +457,7 @@ public record Report(
           .filter(it -> it.subject().equals(guest.name()))
           .filter(it -> it.reporter().orElse(hostName).equals(guest.host()))
           .findFirst()
-          .map(it -> guest.withoutDisks(it.cause()))
+          .map(it -> guest.with(Guest.State.DISK_UNAVAILABLE, guest.isProtected(), it.cause()))
           .orElse(guest);
     }
 

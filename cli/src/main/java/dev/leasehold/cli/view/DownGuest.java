@@ -60,7 +60,7 @@ final class DownGuest {
   private static String withoutWatchdog(Report report, String host) {
     List<Report.Host> records =
         report.hosts().stream().filter(it -> it.name().equals(host)).toList();
-    return !records.isEmpty() && records.stream().allMatch(Report.Host::hasWatchdog)
+    return !records.isEmpty() && records.stream().allMatch(Report.Host::watchdog)
         ? ""
         : "without a watchdog the guest may still run there, so check that first";
   }

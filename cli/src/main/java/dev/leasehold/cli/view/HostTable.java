@@ -45,8 +45,9 @@ final class HostTable {
   private static String spareMemory(View view, SeenHost host) {
     return view.clusterReport().filter(_ -> host.liveness() == Liveness.ALIVE).stream()
         .flatMap(report -> report.hosts().stream())
-        .filter(it -> it.hostId() == host.hostId() && it.generation() == host.generation())
-        .map(it -> String.format(Locale.ROOT, "%.1f GiB", Math.max(0, it.room()) / MIB_PER_GIB))
+        .filter(it -> it.hostId() == host.hostId())
+        .filter(it -> it.generation().longValue() == host.generation())
+        .map(it -> String.format(Locale.ROOT, "%.1f GiB", Math.max(0, it.roomMib()) / MIB_PER_GIB))
         .findFirst()
         .orElse("-");
   }

@@ -61,6 +61,12 @@ import picocli.CommandLine.Option;
         """)
 public final class StatusCommand extends Subcommand {
 
+  static final String NO_WAIT =
+      "Answer at once, without watching heartbeats. The state of another host is then known"
+          + " only if this host's daemon has seen it. Without this option the hosts are watched"
+          + " until each has renewed its lease or has had the time for it: up to 46 s with the"
+          + " usual io timeout.";
+
   @Option(names = "--lease-dir", paramLabel = "DIR", description = LeaseDirectories.OPTION_HELP)
   Optional<String> leaseDir = Optional.empty();
 
@@ -69,7 +75,7 @@ public final class StatusCommand extends Subcommand {
       description = "Also show stopped guests, all leases, host ids and process ids.")
   boolean all;
 
-  @Option(names = "--no-wait", description = ViewOptions.NO_WAIT)
+  @Option(names = "--no-wait", description = NO_WAIT)
   boolean noWait;
 
   @Option(

@@ -25,11 +25,9 @@ public final class Table {
 
   /** Returns the table with one line for each row; empty if it has only the header. */
   public Optional<String> text() {
-    return rows.size() == 1 ? Optional.empty() : Optional.of(String.join("\n", lines()) + "\n");
-  }
-
-  /** The lines of the table, including the header. */
-  private List<String> lines() {
+    if (rows.size() == 1) {
+      return Optional.empty();
+    }
     int columns = rows.getFirst().size();
     int[] widths = new int[columns];
     for (List<String> row : rows) {
@@ -37,14 +35,14 @@ public final class Table {
         widths[i] = Math.max(widths[i], row.get(i).length());
       }
     }
-    List<String> lines = new ArrayList<>();
+    StringBuilder lines = new StringBuilder();
     for (List<String> row : rows) {
       StringBuilder text = new StringBuilder();
       for (int i = 0; i < columns - 1; i++) {
         text.append(row.get(i)).repeat(' ', widths[i] - row.get(i).length() + 2);
       }
-      lines.add(text.append(row.getLast()).toString().stripTrailing());
+      lines.append(text.append(row.getLast()).toString().stripTrailing()).append('\n');
     }
-    return lines;
+    return Optional.of(lines.toString());
   }
 }

@@ -109,10 +109,6 @@ public final class View {
     return store;
   }
 
-  OwnRuns runs() {
-    return runs;
-  }
-
   /** The guests and the problems of the cluster, if this view is that of its lease store. */
   Optional<Report> clusterReport() {
     return report.report().filter(it -> it.hasStoreAt(directory.lockspacePath()));

@@ -3,6 +3,7 @@ package dev.leasehold.cli.view;
 
 import dev.leasehold.console.Printable;
 import dev.leasehold.report.ProblemText;
+import dev.leasehold.report.status.Headline.Level;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -15,14 +16,6 @@ import java.util.stream.Stream;
  * @param also further reasons, and facts that go with the answer
  */
 record WhyAnswer(Level level, String words, Optional<String> remedy, List<WhyAnswer> also) {
-
-  /** How serious the obstacle to starting the guest or using the disk is, the worst last. */
-  enum Level {
-    OK,
-    WARNING,
-    UNKNOWN,
-    CRITICAL
-  }
 
   private static WhyAnswer of(Level level, String words, String remedy) {
     return new WhyAnswer(level, words, Optional.of(remedy).filter(it -> !it.isEmpty()), List.of());
@@ -71,7 +64,7 @@ record WhyAnswer(Level level, String words, Optional<String> remedy, List<WhyAns
   }
 
   boolean isAlarming() {
-    return level == Level.CRITICAL || level == Level.UNKNOWN;
+    return level.isAlarming();
   }
 
   /** Returns the words and the remedy, with control characters from the storage escaped. */

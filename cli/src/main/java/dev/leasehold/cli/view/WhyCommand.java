@@ -67,7 +67,7 @@ public final class WhyCommand extends Subcommand {
   @Option(names = "--lease-dir", paramLabel = "DIR", description = LeaseDirectories.OPTION_HELP)
   Optional<String> leaseDir = Optional.empty();
 
-  @Option(names = "--no-wait", description = ViewOptions.NO_WAIT)
+  @Option(names = "--no-wait", description = StatusCommand.NO_WAIT)
   boolean noWait;
 
   @Option(

@@ -8,6 +8,7 @@ import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.Report.Guest.State;
+import dev.leasehold.report.json.Json;
 import java.time.Instant;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -53,7 +54,7 @@ class DownGuestTest {
   void aLostGuestMayStillRunUnlessItsHostHasAWatchdog() {
     guest("web", State.FAILED, "kvm1", "it was lost");
     assertThat(why("web").orElseThrow()).contains("may still run");
-    report.addHost(new Report.Host(1, 1, "kvm1", "1", true, 60, 0));
+    report.addHost(new Report.Host(1, Json.unsigned(1), "kvm1", "1", true, 60, 0));
     assertThat(why("web")).hasValue("guest web of host kvm1 is DOWN: it was lost");
   }
 

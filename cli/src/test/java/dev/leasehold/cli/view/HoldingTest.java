@@ -3,6 +3,7 @@ package dev.leasehold.cli.view;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.Heartbeat.Mark;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.report.verdict.HostAge;
@@ -19,7 +20,8 @@ class HoldingTest {
   /** A daemon does not tell when a lease was taken: that is not when its host was started. */
   @Test
   void sinceWhenIsReckonedOnlyFromWhatIsKnown() {
-    HostAge age = HostAge.of(Duration.ofSeconds(3), Known.EXACTLY, 10, 60, NOW);
+    HostAge age =
+        HostAge.of(Mark.HELD, Duration.ofSeconds(3), Known.EXACTLY, 10, 60, Duration.ZERO, NOW);
     SeenHost host = new SeenHost(7, "kvm7", 1, 1000, 10, Liveness.ALIVE, age, Optional.empty());
     Optional<SeenHost> line = Optional.of(host);
     assertThat(

@@ -24,6 +24,7 @@ import dev.leasehold.report.hostdaemon.DaemonInquiry.Responsiveness;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
+import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.Headline;
 import dev.leasehold.report.status.Incident;
@@ -66,7 +67,7 @@ class StatusTextTest {
     LeaseDirectory directory = new LeaseDirectory(leases.toString(), false);
     Report.Builder report = new Report.Builder("kvm1");
     report.addStore(directory.address());
-    report.addHost(new Report.Host(1, 1, "kvm1", "1", true, 60, 1536));
+    report.addHost(new Report.Host(1, Json.unsigned(1), "kvm1", "1", true, 60, 1536));
     report.addGuest(
         new Guest("web", Optional.empty(), state, "kvm1", true, Guest.Ha.ON, Optional.empty(), ""));
     DaemonSpace here =

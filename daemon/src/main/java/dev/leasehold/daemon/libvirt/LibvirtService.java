@@ -48,6 +48,7 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Report;
 import java.io.IOException;
+import java.math.BigInteger;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -430,7 +431,7 @@ public final class LibvirtService implements Service {
   private static Report.Host hostOf(HostRecord host) {
     return new Report.Host(
         host.member().hostId(),
-        host.member().generation(),
+        new BigInteger(Long.toUnsignedString(host.member().generation())),
         host.name(),
         host.facts().version(),
         host.facts().hasWatchdog(),

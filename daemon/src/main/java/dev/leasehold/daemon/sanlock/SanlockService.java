@@ -84,24 +84,14 @@ public final class SanlockService implements Service {
   @Override
   public void start() throws IOException {
     RebindingListener listener = listener();
+    ReportServer.Beside beside =
+        new ReportServer.Beside(
+            listener.path(), context.kept().sockets(), context.tasks(), context.log()::warn);
     // The report socket comes first: a command reads it as soon as the sanlock socket has answered.
-    reportServer =
-        ReportServer.start(
-            listener.path(),
-            context.report(),
-            context.kept().sockets(),
-            context.tasks(),
-            context.log()::warn);
+    reportServer = ReportServer.start(beside, context.report());
     statusServer =
         status.flatMap(
-            it ->
-                ReportServer.startForCommands(
-                    listener.path(),
-                    it,
-                    context.events().notifier(),
-                    context.kept().sockets(),
-                    context.tasks(),
-                    context.log()::warn));
+            it -> ReportServer.startForCommands(beside, it, context.events().notifier()));
     SanlockServer made =
         new SanlockServer(listener, context.manager(), new Side(), ServerLimits.DEFAULT);
     server = Optional.of(made);
@@ -195,15 +185,6 @@ public final class SanlockService implements Service {
       message.put("watchdog_protects", watchdog.protects() ? "1" : "0");
       message.put("watchdog_armed", Integer.toString(watchdog.armed()));
       watchdog.resetComing().ifPresent(at -> message.put("watchdog_resets_at", Long.toString(at)));
-      context
-          .recovery()
-          .resumed()
-          .ifPresent(
-              resumed -> {
-                message.put("resumed_at", Long.toString(resumed.at().getEpochSecond()));
-                message.put("resumed_after", Long.toString(resumed.away().toSeconds()));
-              });
-
       message.put("watchdog_fire_timeout", Integer.toString(context.watchdog().fireTimeout()));
       return message;
     }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.status;
 
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.engine.EngineSnapshot;
@@ -13,12 +16,16 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
+import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.verdict.DaemonStanding;
+import dev.leasehold.report.verdict.ProblemList;
+import dev.leasehold.report.verdict.RecordedGuests;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.report.verdict.StopOutcomes;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -36,6 +43,9 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
    * hosts.
    */
   private static final int MAX_HOSTS = 4000;
+
+  private static final String RESUMED =
+      "restarted at %s, %s s after a renewal; all leases were kept";
 
   /** Returns the engine. */
   public LeaseManager manager() {
@@ -98,15 +108,17 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
         state.lockspaces().stream()
             .map(view -> DaemonSpace.of(view, clock().monotonicSeconds()))
             .toList();
+    String resumed =
+        context
+            .recovery()
+            .resumed()
+            .map(it -> RESUMED.formatted(ClockTime.withDate(it.at()), it.away().toSeconds()))
+            .orElse("");
     return DaemonReport.of(
         manager().config().hostName().toString(),
         watchdog(state, spaces),
         spaces,
-        context
-            .recovery()
-            .resumed()
-            .map(it -> DaemonReport.resumedMessage(it.at(), it.away().toSeconds()))
-            .orElse(""),
+        resumed,
         lockspace.toString(),
         own);
   }
@@ -129,6 +141,36 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
         joined -> holders(state, joined),
         context.recovery().losses(),
         outcomes(state));
+  }
+
+  /**
+   * Gathers all that is wrong now, the most urgent first: what the services report, and what
+   * follows from the state of the lockspaces, the watchdog and the other hosts. No I/O.
+   *
+   * @param raw the report of the services, before its problems are tracked
+   */
+  public List<Problem> problems(Report raw) {
+    EngineSnapshot state = manager().state();
+    DaemonStanding standing = standing(state, raw);
+    List<Problem> found = new ArrayList<>(standing.derived(clock().wallTime()));
+    if (raw.stores().isEmpty()) {
+      // The clients of such a daemon decide which lockspaces it joins, and when.
+      found.removeIf(it -> it.kind() == ProblemKind.NOT_READY);
+    }
+    // While this host cannot renew, every other host seems unresponsive.
+    if (standing.disks().here().filter(it -> it.health() == Health.WELL).isPresent()) {
+      found.addAll(
+          new RecordedGuests(Optional.of(raw))
+              .ofGoneHosts(() -> inStore(state).map(this::hosts).orElse(List.of())));
+    }
+    return ProblemList.merge(raw.problems(), found);
+  }
+
+  /** Returns the lockspace of the lease store, if the daemon has it. */
+  Optional<LockspaceView> inStore(EngineSnapshot state) {
+    return state.lockspaces().stream()
+        .filter(view -> view.spec().path().equals(lockspace.toString()))
+        .findFirst();
   }
 
   /** Finds out what became of the holders that were told to stop. */

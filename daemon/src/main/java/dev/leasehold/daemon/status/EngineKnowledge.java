@@ -73,7 +73,7 @@ final class EngineKnowledge implements HostKnowledge {
 
   @Override
   public Optional<DaemonReport> facts() {
-    return Optional.of(about());
+    return Optional.of(facts);
   }
 
   @Override
@@ -83,13 +83,13 @@ final class EngineKnowledge implements HostKnowledge {
 
   @Override
   public boolean mayRead() {
-    return !about().storageHangs();
+    return !facts.storageHangs();
   }
 
   @Override
   public boolean hasWritten(Member member, String ownerName) {
     // In a recreated lockspace, another host may have the id and generation that this host lost.
-    return about().isOwn(member)
+    return facts.isOwn(member)
         || (ownerName.equals(facts.hostName())
             && LossReport.wasMember(member, store.lockspacePath(), losses));
   }
@@ -108,7 +108,7 @@ final class EngineKnowledge implements HostKnowledge {
   @Override
   public List<LeaseLine> held(List<LeaseLine> read) {
     Map<String, LeaseLine> files = byName(read);
-    return lockspaceView().map(this::leasesHeldIn).orElse(List.of()).stream()
+    return daemon.inStore(state).map(this::leasesHeldIn).orElse(List.of()).stream()
         .map(
             held ->
                 Optional.ofNullable(files.get(held.name()))
@@ -154,16 +154,6 @@ final class EngineKnowledge implements HostKnowledge {
     return daemon.standing(state, facts, store.hangs()).usage();
   }
 
-  private DaemonReport about() {
-    return facts.about(store.lockspacePath());
-  }
-
-  private Optional<LockspaceView> lockspaceView() {
-    return state.lockspaces().stream()
-        .filter(it -> it.spec().path().equals(store.lockspacePath()))
-        .findFirst();
-  }
-
   private static Map<String, LeaseLine> byName(List<LeaseLine> lines) {
     Map<String, LeaseLine> leases = new TreeMap<>();
     lines.forEach(line -> leases.put(line.name(), line));
@@ -194,8 +184,8 @@ final class EngineKnowledge implements HostKnowledge {
    */
   @Override
   public List<SeenHost> hosts(List<SeenHost> scanned) {
-    Optional<LockspaceView> view = lockspaceView();
-    DaemonReport about = about();
+    Optional<LockspaceView> view = daemon.inStore(state);
+
     Map<Long, SeenHost> hosts = new TreeMap<>();
     if (view.isPresent()) {
       List<SeenHost> all = daemon.hosts(view.get());
@@ -208,7 +198,7 @@ final class EngineKnowledge implements HostKnowledge {
           .filter(host -> scannedIds.contains(host.hostId()))
           .forEach(host -> hosts.put(host.hostId(), host));
     }
-    boolean isRecent = about.here().filter(it -> !it.isRenewalOverdue()).isPresent();
+    boolean isRecent = facts.here().filter(it -> !it.isRenewalOverdue()).isPresent();
     boolean isOutage = view.filter(LockspaceView::survivesOutage).isPresent();
     for (SeenHost read : scanned) {
       SeenHost watched = hosts.get(read.hostId());
@@ -221,9 +211,9 @@ final class EngineKnowledge implements HostKnowledge {
               ? watched.updatedBy(read, isRecent)
               : isRecent ? read.untilEngineReads() : read);
     }
-    about
+    facts
         .here()
-        .ifPresent(here -> hosts.put(here.hostId(), SeenHost.ofDaemon(about, daemon.clock())));
+        .ifPresent(here -> hosts.put(here.hostId(), SeenHost.ofDaemon(facts, daemon.clock())));
     return List.copyOf(hosts.values());
   }
 

@@ -84,46 +84,28 @@ public final class ReportServer implements AutoCloseable {
   }
 
   /**
-   * Begins to serve beside the sanlock socket, with the owner, group and mode of that socket.
+   * The sanlock socket, beside which a server listens with the same owner, group and mode.
    *
    * @param warning takes lines for the log
+   */
+  public record Beside(Path socket, UnixSockets sockets, Tasks tasks, Consumer<String> warning) {}
+
+  /**
+   * Begins to serve the report.
+   *
    * @return empty if the socket cannot be made. Guests need their leases more than the report, so
    *     that does not keep the daemon from starting
    */
-  public static Optional<ReportServer> start(
-      Path sanlockSocket,
-      Supplier<Report> reports,
-      UnixSockets sockets,
-      Tasks tasks,
-      Consumer<String> warning) {
-    RequestHandler answerer = _ -> Optional.of(reports);
-    return start(
-        sanlockSocket,
-        ReportSocket.beside(sanlockSocket),
-        answerer,
-        MAX_CLIENTS,
-        sockets,
-        tasks,
-        warning);
+  public static Optional<ReportServer> start(Beside sanlock, Supplier<Report> reports) {
+    Path path = ReportSocket.beside(sanlock.socket());
+    return start(sanlock, path, _ -> Optional.of(reports), MAX_CLIENTS);
   }
 
-  /** Like {@link #start(Path, Supplier, UnixSockets, Tasks, Consumer)}, for commands. */
+  /** Like {@link #start(Beside, Supplier)}, for commands. */
   public static Optional<ReportServer> startForCommands(
-      Path sanlockSocket,
-      StatusProvider status,
-      Optional<Notifier> notifier,
-      UnixSockets sockets,
-      Tasks tasks,
-      Consumer<String> warning) {
-    RequestHandler answerer = client -> answer(client, status, notifier);
-    return start(
-        sanlockSocket,
-        StatusSocket.beside(sanlockSocket),
-        answerer,
-        MAX_COMMANDS,
-        sockets,
-        tasks,
-        warning);
+      Beside sanlock, StatusProvider status, Optional<Notifier> notifier) {
+    Path path = StatusSocket.beside(sanlock.socket());
+    return start(sanlock, path, client -> answer(client, status, notifier), MAX_COMMANDS);
   }
 
   private static Optional<Supplier<?>> answer(
@@ -157,23 +139,19 @@ public final class ReportServer implements AutoCloseable {
   }
 
   private static Optional<ReportServer> start(
-      Path sanlockSocket,
-      Path path,
-      RequestHandler answerer,
-      int maxClients,
-      UnixSockets sockets,
-      Tasks tasks,
-      Consumer<String> warning) {
+      Beside sanlock, Path path, RequestHandler answerer, int maxClients) {
+    UnixSockets sockets = sanlock.sockets();
+    Consumer<String> warning = sanlock.warning();
     try {
       SocketFile file =
           new SocketFile(
               path,
-              attribute(sanlockSocket, "mode") & PERMISSION_BITS,
-              OptionalInt.of(attribute(sanlockSocket, "uid")),
-              OptionalInt.of(attribute(sanlockSocket, "gid")),
+              attribute(sanlock.socket(), "mode") & PERMISSION_BITS,
+              OptionalInt.of(attribute(sanlock.socket(), "uid")),
+              OptionalInt.of(attribute(sanlock.socket(), "gid")),
               BACKLOG);
       StreamListener listener =
-          new RebindingListener(sockets.listen(file), file, sockets, tasks, warning);
+          new RebindingListener(sockets.listen(file), file, sockets, sanlock.tasks(), warning);
       ReportServer server = new ReportServer(path, listener, answerer, maxClients);
       Threads.start("leasehold-report", server::acceptClients);
       return Optional.of(server);

@@ -12,7 +12,6 @@ import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.area.LeaseReader;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.daemon.status.DaemonView;
-import dev.leasehold.daemon.status.ProblemSurvey;
 import dev.leasehold.daemon.status.StatusProvider;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.holder.HolderId;
@@ -341,8 +340,7 @@ class StatusProviderTest {
   void aDaemonWithoutALeaseStoreFindsTheProblemsOfItsClientsLockspaces() throws Exception {
     TestHost here = join(1);
     DaemonView daemon = here.statusProvider().daemon();
-    ProblemSurvey survey =
-        new ProblemSurvey(new DaemonView(daemon.context(), Path.of("/unused/lockspace"), "1"));
+    DaemonView survey = new DaemonView(daemon.context(), Path.of("/unused/lockspace"), "1");
     Report raw = new Report.Builder("kvm1").build();
     Waiting.until("a healthy host", TIMEOUT, () -> survey.problems(raw).isEmpty());
 

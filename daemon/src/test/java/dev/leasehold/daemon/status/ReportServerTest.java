@@ -31,7 +31,9 @@ class ReportServerTest {
     Path sanlock = Files.createFile(directory.resolve("sanlock.sock"));
     Files.setPosixFilePermissions(sanlock, PosixFilePermissions.fromString("rw-rw----"));
     return ReportServer.start(
-            sanlock, () -> report, sockets, new LinuxPorts((_, _) -> {}).tasks(), _ -> {})
+            new ReportServer.Beside(
+                sanlock, sockets, new LinuxPorts((_, _) -> {}).tasks(), _ -> {}),
+            () -> report)
         .orElseThrow();
   }
 

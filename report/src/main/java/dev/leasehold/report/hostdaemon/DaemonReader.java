@@ -125,7 +125,7 @@ public final class DaemonReader {
         here.map(parser::space),
         here.isPresent() ? hosts(parser, name) : Map.of(),
         here.isPresent() ? parser.held(name) : List.of(),
-        parser.resumed(),
+        /* resumed= */ "",
         directory.lockspacePath(),
         Optional.empty(),
         bootNanos);

@@ -4,7 +4,6 @@ package dev.leasehold.report.hostdaemon;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
-import dev.leasehold.console.ClockTime;
 import dev.leasehold.lease.Member;
 import dev.leasehold.report.Report;
 import java.time.Instant;
@@ -21,7 +20,7 @@ import java.util.Optional;
  * @param hosts what the daemon has seen of the hosts in that lockspace, by host id
  * @param held the leases that it holds in that lockspace
  * @param resumed a sentence that says when it was restarted and resumed its leases; empty if it was
- *     not
+ *     not, or if only its sanlock socket was asked
  * @param askedPath the path of the queried lockspace
  * @param report empty if the daemon is sanlock's, which has no report, or if only its sanlock
  *     socket was asked
@@ -69,23 +68,6 @@ public record DaemonReport(
         0);
   }
 
-  /**
-   * Returns this state as for a query of another lockspace. This state must come from {@link #of}.
-   */
-  public DaemonReport about(String lockspacePath) {
-    return of(hostName, watchdog, lockspaces, resumed, lockspacePath, report.orElseThrow());
-  }
-
-  /**
-   * Returns the sentence of {@link #resumed}.
-   *
-   * @param away the seconds between the last renewal of the previous daemon and the restart
-   */
-  public static String resumedMessage(Instant at, long away) {
-    return "restarted at %s, %s s after a renewal; all leases were kept"
-        .formatted(ClockTime.withDate(at), away);
-  }
-
   /** Whether the daemon has found out that the storage of the queried store does not answer. */
   public boolean storageHangs() {
     return here.filter(space -> space.hangs() && space.health() != DaemonSpace.Health.WELL)
@@ -109,7 +91,9 @@ public record DaemonReport(
 
   /** Returns what keeps the daemon from joining the store that it was asked about. */
   public Optional<Problem> obstacle() {
-    return inAskedStore().flatMap(Report.ThisHost::obstacle);
+    return inAskedStore()
+        .flatMap(Report.ThisHost::obstacle)
+        .map(it -> Problem.joinFailed(it.cause(), it.storageHangs()));
   }
 
   /** When the daemon will have joined the store that it was asked about, while it is joining. */

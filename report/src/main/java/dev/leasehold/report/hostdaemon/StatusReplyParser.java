@@ -10,7 +10,6 @@ import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.sanlock.wire.WireLockspace;
 import dev.leasehold.sanlock.wire.WireState;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -68,16 +67,6 @@ public final class StatusReplyParser {
         lockspaces().stream().map(this::space).filter(DaemonSpace::needsWatchdog).count(),
         (int) number(daemon, "watchdog_fire_timeout", DaemonWatchdog.DEFAULT_FIRE_TIMEOUT),
         resetAt == 0 ? Optional.empty() : Optional.of(between(monotonic, resetAt)));
-  }
-
-  /** Says when the daemon was restarted and resumed its leases; empty if it was not. */
-  String resumed() {
-    long at = number(daemon, "resumed_at", 0);
-    if (at == 0) {
-      return "";
-    }
-    return DaemonReport.resumedMessage(
-        Instant.ofEpochSecond(at), number(daemon, "resumed_after", 0));
   }
 
   DaemonSpace space(WireState space) {

@@ -3,6 +3,9 @@ package dev.leasehold.report.json;
 
 import com.fasterxml.jackson.annotation.JsonEnumDefaultValue;
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonPropertyOrder;
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -15,9 +18,7 @@ import dev.leasehold.lease.Timing;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import java.io.IOException;
-import java.math.BigInteger;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -32,9 +33,6 @@ import java.util.stream.Stream;
  * and its sentence.
  */
 public final class ReportJson {
-  /** The version of the format. It rises only when a member is removed or changes its meaning. */
-  private static final int VERSION = 1;
-
   private ReportJson() {}
 
   /**
@@ -44,23 +42,31 @@ public final class ReportJson {
    */
   public static Report parse(String text) throws IOException {
     int version = Json.parse(text, Versioned.class).version();
-    if (version != VERSION) {
+    if (version != Report.VERSION) {
       throw new IOException(
-          "the report has version " + version + ", but this command reads version " + VERSION);
+          "the report has version "
+              + version
+              + ", but this command reads version "
+              + Report.VERSION);
     }
     return Json.parse(text, Report.class);
   }
 
   static void addTo(JsonForms forms) {
-    forms.mapAs(Report.class, ReportForm.class, ReportForm::of, ReportForm::report);
-    forms.mapAs(Report.Host.class, HostForm.class, HostForm::of, HostForm::host);
+    forms.mapAs(
+        StoreAddress.class,
+        StoreForm.class,
+        it -> new StoreForm(it.path(), LeaseholdConfig.LOCKSPACE, true),
+        it -> new StoreAddress(it.path()));
+
     forms.mapAs(Problem.class, JsonNode.class, ReportJson::flatten, ReportJson::problem);
     forms.mapAs(
         Timing.class,
         TimingForm.class,
         it -> new TimingForm(it.ioTimeout(), it.watchdogFire()),
         it -> new Timing(it.ioTimeout(), it.fireTimeout()));
-    forms.mapAs(Report.ThisHost.class, ThisHostForm.class, ThisHostForm::of, ThisHostForm::host);
+
+    forms.setMixInAnnotation(Report.class, ReportMembers.class);
     forms.setMixInAnnotation(Report.Outage.class, OutageNames.class);
     forms.setMixInAnnotation(Report.Guest.class, GuestNames.class);
     forms.setMixInAnnotation(Report.Guest.State.class, StateDefault.class);
@@ -69,51 +75,20 @@ public final class ReportJson {
 
   record Versioned(int version) {}
 
-  /** The whole report. A daemon of version 0.5.0 omits the optional members. */
-  record ReportForm(
-      int version,
-      Report.ThisHost host,
-      List<Report.Host> hosts,
-      List<Report.OfflineHost> offlineHosts,
-      List<StoreForm> stores,
-      List<Report.Outage> outages,
-      List<Report.Guest> guests,
-      List<String> deletedGuests,
-      List<Problem> problems,
-      Optional<List<Problem>> problemsOfOthers,
-      Optional<List<Report.EndedIncident>> endedIncidents) {
-    static ReportForm of(Report report) {
-      return new ReportForm(
-          VERSION,
-          report.host(),
-          report.hosts(),
-          report.offline(),
-          report.stores().stream()
-              .map(it -> new StoreForm(it.path(), LeaseholdConfig.LOCKSPACE, true))
-              .toList(),
-          report.outages(),
-          report.guests(),
-          report.deletedGuests(),
-          report.problems(),
-          Optional.of(report.problemsOfOthers()),
-          Optional.of(report.endedIncidents()));
-    }
+  /** A daemon of version 0.5.0 omits the members that may be empty. */
+  @JsonPropertyOrder("version")
+  interface ReportMembers {
+    @JsonProperty
+    int version();
 
-    Report report() {
-      List<StoreAddress> addresses =
-          stores.stream().map(it -> new StoreAddress(it.path())).toList();
-      return new Report(
-          host,
-          hosts,
-          offlineHosts,
-          addresses,
-          outages,
-          guests,
-          deletedGuests,
-          problems,
-          problemsOfOthers.orElse(List.of()),
-          endedIncidents.orElse(List.of()));
-    }
+    @JsonProperty("offline_hosts")
+    List<Report.OfflineHost> offline();
+
+    @JsonSetter(nulls = Nulls.AS_EMPTY)
+    List<Problem> problemsOfOthers();
+
+    @JsonSetter(nulls = Nulls.AS_EMPTY)
+    List<Report.EndedIncident> endedIncidents();
   }
 
   /**
@@ -121,59 +96,7 @@ public final class ReportJson {
    */
   record StoreForm(String path, String lockspace, boolean primary) {}
 
-  record ThisHostForm(
-      String name,
-      Optional<ObstacleForm> obstacle,
-      Optional<Instant> joinedBy,
-      Optional<String> watchdogOff,
-      Optional<Boolean> covered) {
-    static ThisHostForm of(Report.ThisHost host) {
-      return new ThisHostForm(
-          host.name(),
-          host.obstacle().map(it -> new ObstacleForm(it.get(Field.CAUSE), it.isUnreachable())),
-          host.joinedBy(),
-          host.watchdogOff(),
-          host.covered());
-    }
-
-    Report.ThisHost host() {
-      return new Report.ThisHost(
-          name,
-          obstacle.map(it -> Problem.joinFailed(it.cause(), it.storageHangs())),
-          joinedBy,
-          watchdogOff,
-          covered);
-    }
-  }
-
-  record ObstacleForm(String cause, boolean storageHangs) {}
-
   record TimingForm(int ioTimeout, int fireTimeout) {}
-
-  record HostForm(
-      long hostId,
-      BigInteger generation,
-      String name,
-      String version,
-      boolean watchdog,
-      int fireTimeout,
-      long roomMib) {
-    static HostForm of(Report.Host host) {
-      return new HostForm(
-          host.hostId(),
-          Json.unsigned(host.generation()),
-          host.name(),
-          host.version(),
-          host.hasWatchdog(),
-          host.fireTimeout(),
-          host.room());
-    }
-
-    Report.Host host() {
-      return new Report.Host(
-          hostId, generation.longValue(), name, version, watchdog, fireTimeout, roomMib);
-    }
-  }
 
   interface OutageNames {
     @JsonProperty("leasehold_format")

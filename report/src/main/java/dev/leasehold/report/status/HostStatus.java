@@ -25,7 +25,6 @@ import dev.leasehold.report.verdict.LeaseUsage;
 import dev.leasehold.report.verdict.ProblemList;
 import dev.leasehold.report.verdict.RecordedGuests;
 import dev.leasehold.report.verdict.SeenHost;
-import dev.leasehold.report.verdict.StoreLeases;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -59,11 +58,6 @@ public final class HostStatus {
     this.store = reportOf(host.store(), mode);
   }
 
-  /** Returns the daemon's guests and problems; empty unless a daemon of Leasehold answers. */
-  Optional<Report> report() {
-    return recorded.report();
-  }
-
   /** Returns what is known of the lease store. */
   public StoreReport store() {
     return store;
@@ -84,7 +78,7 @@ public final class HostStatus {
                 scan.lastSuccess().map(this::wallTime).stream(),
                 here.map(space -> now.minus(space.unrenewed())).stream())
             .max(Comparator.naturalOrder());
-    List<String> names = scan.head().map(Head::names).orElse(List.of());
+
     String path = here.map(DaemonSpace::path).orElse(directory.lockspacePath());
     return new StoreReport(
         directory.address(),
@@ -95,7 +89,7 @@ public final class HostStatus {
         // A host id that is renewed again belongs to a new member, which is not retired.
         ids(hosts, it -> scan.retired().contains(it.hostId()) && it.liveness() != Liveness.ALIVE),
         readAt.filter(_ -> mode == ScanMode.DAEMON || fault.isPresent()),
-        names.size(),
+        leaseNames().size(),
         host.leases(scan.leases()),
         fault);
   }
@@ -139,7 +133,7 @@ public final class HostStatus {
 
   /** Whether the problems depend on the leases of other hosts. */
   boolean mayGuestsBeDown() {
-    return StoreLeases.mayGuestsBeDown(store.hosts(), host.judgedLosses(), now);
+    return store.mayGuestsBeDown(host.judgedLosses(), now);
   }
 
   /** Returns the guests that were stopped here, and that nobody has started since. */
@@ -153,7 +147,7 @@ public final class HostStatus {
             !isKnown
                 || isLeftOut.test(guest)
                 || recorded.isDeleted(guest)
-                || store.content().hasAcquiredLease(guest, at),
+                || store.hasAcquiredLease(guest, at),
         now);
   }
 
@@ -169,28 +163,20 @@ public final class HostStatus {
         loss.path(), loss.at(), loss.why(), loss.over().isPresent(), holders);
   }
 
-  /** Says what this host uses the store for. */
-  public LeaseUsage usage() {
-    return host.usage(store);
-  }
-
   /** Returns this host's problems and those that the store shows, the most urgent first. */
   public List<Problem> problems() {
     List<Problem> own = host.problems(store, now);
     // A host in danger may not have read the store, and other hosts may only seem unresponsive.
     boolean isInDanger = own.stream().anyMatch(it -> it.isDanger() && it.needsAttention());
     List<Problem> found = new ArrayList<>(isInDanger ? List.of() : problemsInStore());
-    report().map(Report::problemsOfOthers).ifPresent(found::addAll);
+    host.report().map(Report::problemsOfOthers).ifPresent(found::addAll);
     return ProblemList.merge(own, found);
   }
 
   /** Returns the first line of {@code status} for the result of {@link #problems}. */
   public Headline headline(List<Problem> problems) {
-    Optional<Report> cluster =
-        report()
-            .filter(
-                it -> store.fault().isEmpty() && it.hasStoreAt(store.address().lockspacePath()));
-    Headline headline = Headline.of(usage(), problems, cluster);
+    Optional<Report> cluster = cluster().filter(_ -> store.fault().isEmpty());
+    Headline headline = Headline.of(host.usage(store), problems, cluster);
     Optional<SeenHost> late =
         store.hosts().stream()
             .filter(
@@ -201,6 +187,11 @@ public final class HostStatus {
             .filter(it -> !isOwn(it))
             .findFirst();
     return late.map(it -> headline.withLateHost(it.name())).orElse(headline);
+  }
+
+  /** Returns the daemon's report, if the store is that of its cluster. */
+  private Optional<Report> cluster() {
+    return host.report().filter(it -> it.hasStoreAt(store.address().lockspacePath()));
   }
 
   private static boolean isRunningOn(Report.Guest guest, SeenHost host) {
@@ -214,7 +205,7 @@ public final class HostStatus {
       String cause = store.fault().get().failure().firstLine();
       return List.of(ProblemKind.STORE_UNREADABLE.problem().with(Field.STORE, path).because(cause));
     }
-    List<Problem> found = new ArrayList<>(store.content().ofGoneHosts(this::isOwn, recorded, now));
+    List<Problem> found = new ArrayList<>(store.ofGoneHosts(this::isOwn, recorded, now));
     found.addAll(HostStanding.stopped(missing(recorded::hasHa), host.outcomes(), now));
     if (store.fault().isEmpty() && !scan.isComplete() && mayGuestsBeDown()) {
       found.add(ProblemKind.LEASES_UNREAD.problem().with(Field.STORE, path));
@@ -224,7 +215,7 @@ public final class HostStatus {
 
   /** Whether a problem of this host's lockspace already tells why the store was not read. */
   private boolean isFaultExplained() {
-    LeaseUsage usage = usage();
+    LeaseUsage usage = host.usage(store);
     return usage.isProtected() ? store.hangs() : usage.equals(LeaseUsage.NOT_RENEWING);
   }
 
@@ -248,11 +239,7 @@ public final class HostStatus {
     return switch (detail) {
       case HOSTS, GUESTS, VERDICT, QUERY -> false;
       case ALL_LEASES -> true;
-      case STATUS ->
-          report()
-              .filter(it -> it.hasStoreAt(store.address().lockspacePath()))
-              .filter(it -> StoreReport.isShortened(store.leaseCount(), it.guests()))
-              .isEmpty();
+      case STATUS -> !StoreReport.isShortened(store.leaseCount(), guestsIn(cluster()));
     };
   }
 
@@ -266,7 +253,8 @@ public final class HostStatus {
    */
   Optional<StatusDocument> answer(
       Detail detail, Optional<List<LeaseLine>> found, Optional<GuestSource> guests) {
-    StoreReport shown = shown(detail);
+    boolean listsAll = store.fault().isEmpty() && listsAllLeases(detail);
+    StoreReport shown = store.withOnly(listsAll ? store.leases() : host.held(scan.leases()));
     if (detail == Detail.QUERY && shown.fault().isEmpty()) {
       if (found.isEmpty()) {
         return Optional.empty();
@@ -287,14 +275,14 @@ public final class HostStatus {
       Optional<GuestSource> guests,
       Optional<StatusDocument.PagePart> page) {
     List<Problem> problems = problems();
-    Optional<Report> listed = report().map(it -> detail == Detail.STATUS ? shortened(it) : it);
+    Optional<Report> listed = host.report().map(it -> detail == Detail.STATUS ? shortened(it) : it);
     Optional<Instant> guestsReadAt = guests.flatMap(GuestSource::guestsReadAt).map(this::wallTime);
     return new StatusDocument(
         StatusDocument.VERSION,
         now,
         Duration.ofSeconds(ZoneId.systemDefault().getRules().getOffset(now).getTotalSeconds()),
         headline(problems),
-        Incidents.of(problems, report()),
+        Incidents.of(problems, host.report()),
         problems,
         shown.staleness(guestsReadAt.or(shown::readAt), now),
         listed,
@@ -307,7 +295,7 @@ public final class HostStatus {
         LeaseRow.of(shown.leases(), shown.hosts()),
         shown.fault(),
         shown.readAt(),
-        usage(),
+        host.usage(store),
         host.losses().stream().map(this::withOutcomes).toList(),
         host.holders().stream()
             .map(HolderSnapshot::label)
@@ -316,15 +304,8 @@ public final class HostStatus {
             .collect(Collectors.toSet()),
         guestsReadAt,
         guests.filter(_ -> detail == Detail.GUESTS).map(GuestSource::histories).orElse(List.of()),
-        guestsIn(report()).size() - guestsIn(listed).size(),
+        guestsIn(host.report()).size() - guestsIn(listed).size(),
         page);
-  }
-
-  private StoreReport shown(Detail detail) {
-    return store.withOnly(
-        store.fault().isEmpty() && listsAllLeases(detail)
-            ? store.leases()
-            : host.held(scan.leases()));
   }
 
   private static List<Report.Guest> guestsIn(Optional<Report> report) {

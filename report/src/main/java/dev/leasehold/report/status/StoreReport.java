@@ -2,22 +2,32 @@
 package dev.leasehold.report.status;
 
 import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
+import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
+import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.report.LossReport;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
+import dev.leasehold.report.verdict.HostStanding;
+import dev.leasehold.report.verdict.RecordedGuests;
 import dev.leasehold.report.verdict.SeenHost;
-import dev.leasehold.report.verdict.StoreLeases;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -116,11 +126,6 @@ public record StoreReport(
         .orElse("it was not read yet");
   }
 
-  /** Returns the hosts and the leases, for the verdict on guests that are down. */
-  public StoreLeases content() {
-    return new StoreLeases(hosts, leases);
-  }
-
   /** Returns this report with further leases, which replace those of the same names. */
   public StoreReport with(List<LeaseLine> found) {
     Map<String, LeaseLine> all = new TreeMap<>();
@@ -137,5 +142,91 @@ public record StoreReport(
   /** Returns the hosts that are not retired. */
   public List<SeenHost> notRetired() {
     return hosts.stream().filter(it -> !retired.contains(it.hostId())).toList();
+  }
+
+  /** Whether a guest may be down. If not, no problem needs a read of the leases. */
+  boolean mayGuestsBeDown(List<LossReport> losses, Instant now) {
+    return HostStanding.hasRecentLoss(losses, now)
+        || hosts.stream().anyMatch(StoreReport::isRecentlyGone);
+  }
+
+  private static boolean isRecentlyGone(SeenHost host) {
+    return host.isUnresponsive() && host.age().age() < HostStanding.RECENT_PERIOD.toSeconds();
+  }
+
+  /**
+   * Whether the guest with this name has acquired a lease on any host, at {@code since} or later.
+   */
+  boolean hasAcquiredLease(String guest, Instant since) {
+    return leases.stream()
+        .flatMap(lease -> lease.guests().stream())
+        .anyMatch(
+            note -> note.holderName().equals(guest) && note.acquiredAt() >= since.getEpochSecond());
+  }
+
+  /** Returns the host of a holder; empty if that host has left or rejoined, which ends the hold. */
+  private Optional<SeenHost> hostOf(HolderLine holder) {
+    return hosts.stream()
+        .filter(host -> host.hostId() == holder.hostId())
+        .findFirst()
+        .filter(host -> !host.hasEnded(holder.generation()));
+  }
+
+  /**
+   * Returns the problems of the unresponsive hosts that had guests.
+   *
+   * @param isOwn whether a record is the present or a former record of the local host
+   */
+  List<Problem> ofGoneHosts(Predicate<SeenHost> isOwn, RecordedGuests recorded, Instant now) {
+    if (hosts.stream().noneMatch(StoreReport::isRecentlyGone)) {
+      return List.of();
+    }
+    Map<Long, HolderNames> guests = guestsByHost();
+    List<Problem> problems = new ArrayList<>();
+    for (SeenHost host : hosts) {
+      HolderNames holders = guests.get(host.hostId());
+      if (holders != null && isRecentlyGone(host) && !isOwn.test(host)) {
+        problems.addAll(host.gone(holders, hosts, recorded, now));
+      }
+    }
+    return problems;
+  }
+
+  /** Returns the guests that are down if their host is, by the id of that host. */
+  private Map<Long, HolderNames> guestsByHost() {
+    Map<UUID, HolderNote> newest = new HashMap<>();
+    for (LeaseLine lease : leases) {
+      for (HolderNote note : lease.guests()) {
+        note.guestUuid()
+            .ifPresent(
+                guest ->
+                    newest.merge(
+                        guest,
+                        note,
+                        (one, other) -> one.acquiredAt() > other.acquiredAt() ? one : other));
+      }
+    }
+    Map<Long, HolderNames> guests = new HashMap<>();
+    for (LeaseLine lease : leases) {
+      for (HolderLine holder : lease.holders()) {
+        boolean hasMoved =
+            holder
+                .note()
+                .flatMap(HolderNote::guestUuid)
+                .map(newest::get)
+                .filter(note -> note.hostId() != holder.hostId())
+                .isPresent();
+        if (hostOf(holder)
+            .filter(it -> it.isDownWith(holder.shared(), holder.label(), hasMoved))
+            .isPresent()) {
+          // A host that runs sanlock writes no holder note, so its holder's pid is unknown.
+          int pid = holder.note().map(HolderNote::pid).orElse(0L).intValue();
+          guests
+              .computeIfAbsent(holder.hostId(), _ -> new HolderNames())
+              .add(pid, holder.label(), lease.title());
+        }
+      }
+    }
+    return guests;
   }
 }

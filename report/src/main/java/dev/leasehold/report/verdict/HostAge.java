@@ -33,18 +33,11 @@ public record HostAge(Heartbeat heartbeat, Known known, Instant lastHeartbeat) {
   }
 
   /**
-   * Returns the age of a host whose leases expire by time.
+   * Returns the age of a host whose delta lease has the given state and {@link Heartbeat#respite}.
    *
    * @param ioTimeout the io timeout (N) of that host in seconds
    * @param fireTimeout the watchdog timeout (W) in seconds that is assumed for that host
    * @param now the wall clock at which the age was measured
-   */
-  public static HostAge of(Duration age, Known known, int ioTimeout, int fireTimeout, Instant now) {
-    return of(Mark.HELD, age, known, ioTimeout, fireTimeout, Duration.ZERO, now);
-  }
-
-  /**
-   * Returns the age of a host whose delta lease has the given state and {@link Heartbeat#respite}.
    */
   public static HostAge of(
       Mark mark,

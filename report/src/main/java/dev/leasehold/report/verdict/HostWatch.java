@@ -50,12 +50,18 @@ public final class HostWatch {
         isOwn
             ? Duration.ofSeconds(clock.monotonicSeconds() - slot.record().timestamp())
             : Duration.ofNanos(clock.bootNanos() - now.sinceNanos());
-    int published =
+    Optional<DaemonSighting> sighting =
         daemon
             .map(facts -> facts.hosts().get(slot.hostId()))
-            .filter(it -> it.generation() == slot.record().ownerGeneration())
-            .map(DaemonSighting::fireTimeout)
-            .orElse(HostRecord.UNPUBLISHED_FIRE_TIMEOUT);
+            .filter(it -> it.generation() == slot.record().ownerGeneration());
+    int published =
+        sighting.map(DaemonSighting::fireTimeout).orElse(HostRecord.UNPUBLISHED_FIRE_TIMEOUT);
+    // Only the daemon knows whether this host has promised to wait for that host in an outage.
+    Duration respite =
+        sighting
+            .filter(_ -> !isOwn)
+            .map(DaemonSighting::respite)
+            .orElseGet(() -> Heartbeat.respiteOf(slot.record()));
     Known known = isOwn ? Known.EXACTLY : now.known();
     return SeenHost.of(
         slot,
@@ -63,21 +69,8 @@ public final class HostWatch {
         unchanged,
         known,
         Math.max(fireTimeout, published),
-        respite(slot, isOwn, daemon),
+        respite,
         wallTime);
-  }
-
-  /**
-   * The extra time that a host gets for an outage. Only the daemon knows whether this host has
-   * promised to wait for that host, and for how long.
-   */
-  private static Duration respite(Slot slot, boolean isOwn, Optional<DaemonReport> daemon) {
-    return daemon
-        .filter(_ -> !isOwn)
-        .map(facts -> facts.hosts().get(slot.hostId()))
-        .filter(seen -> seen.generation() == slot.record().ownerGeneration())
-        .map(DaemonSighting::respite)
-        .orElseGet(() -> Heartbeat.respiteOf(slot.record()));
   }
 
   private Seen follow(Seen before, Seen now) {

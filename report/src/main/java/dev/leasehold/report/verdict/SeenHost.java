@@ -437,7 +437,7 @@ public record SeenHost(
    * The problems of an unresponsive host that had guests. They are critical once the host's leases
    * are lost, because the guests are then down.
    */
-  List<Problem> gone(
+  public List<Problem> gone(
       HolderNames holders, List<SeenHost> hosts, RecordedGuests recorded, Instant now) {
     boolean isBack = successor(hosts).isPresent();
     List<Problem> problems = new ArrayList<>(recorded.ofHost(this, isBack, holders::hasGuest));

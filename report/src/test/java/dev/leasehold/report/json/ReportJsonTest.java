@@ -34,7 +34,7 @@ class ReportJsonTest {
     report.obstacle(
         Problem.joinFailed("a \"quote\", a \\, a <tag>,\na tab\t and \u65e5\ud83d\ude00", true));
     report.joinedBy(Instant.parse("2026-11-22T13:35:22Z"));
-    report.addHost(new Report.Host(2, -1, "kvm2", "0.2.0", true, 60, -512));
+    report.addHost(new Report.Host(2, Json.unsigned(-1), "kvm2", "0.2.0", true, 60, -512));
     report.addStore(new StoreAddress("/mnt/leases"));
     report.addActiveGuest("db1");
     report.addGuest(
@@ -61,7 +61,7 @@ class ReportJsonTest {
   void aMutatedReportIsRefusedOrCanBeShown() throws IOException {
     Report.Builder sample = new Report.Builder("kvm1");
     sample.joinedBy(Instant.EPOCH);
-    sample.addHost(new Report.Host(2, 1, "kvm2", "0.2.0", true, 60, 512));
+    sample.addHost(new Report.Host(2, Json.unsigned(1), "kvm2", "0.2.0", true, 60, 512));
     sample.addProblem(ProblemKind.DAEMON_ENDING.problem().with(Field.SINCE, Instant.EPOCH));
     Fuzzer.bytes(
         "report",

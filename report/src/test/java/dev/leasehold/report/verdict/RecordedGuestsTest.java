@@ -3,6 +3,7 @@ package dev.leasehold.report.verdict;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.Heartbeat.Mark;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
@@ -57,7 +58,8 @@ class RecordedGuestsTest {
   }
 
   private static SeenHost kvm1(Liveness state, int age) {
-    HostAge time = HostAge.of(Duration.ofSeconds(age), Known.SEEN, 10, 60, NOW);
+    HostAge time =
+        HostAge.of(Mark.HELD, Duration.ofSeconds(age), Known.SEEN, 10, 60, Duration.ZERO, NOW);
     return new SeenHost(1, "kvm1", 1, 1000, 10, state, time, Optional.empty());
   }
 

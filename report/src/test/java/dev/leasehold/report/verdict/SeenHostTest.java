@@ -3,6 +3,7 @@ package dev.leasehold.report.verdict;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.Heartbeat.Mark;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
@@ -31,7 +32,8 @@ class SeenHostTest {
   private static final Instant NOW = Instant.parse("2026-01-02T12:04:05Z");
 
   private static SeenHost host(int id, String name, Liveness state, int age) {
-    HostAge time = HostAge.of(Duration.ofSeconds(age), Known.SEEN, 10, 60, NOW);
+    HostAge time =
+        HostAge.of(Mark.HELD, Duration.ofSeconds(age), Known.SEEN, 10, 60, Duration.ZERO, NOW);
     return new SeenHost(
         id, "%016x.%s".formatted(id, name), 1, 1000, 10, state, time, Optional.empty());
   }
@@ -118,7 +120,7 @@ class SeenHostTest {
 
   private static SeenHost ofSanlock(int id, String name, Liveness state) {
     Name signed = Name.ofOwner("3f1c2b00-9a8d-4c5e-8f00-%012x.%s".formatted(id, name));
-    HostAge time = HostAge.of(Duration.ZERO, Known.SEEN, 10, 60, NOW);
+    HostAge time = HostAge.of(Mark.HELD, Duration.ZERO, Known.SEEN, 10, 60, Duration.ZERO, NOW);
     return new SeenHost(id, signed.toString(), 1, 1000, 10, state, time, Optional.empty());
   }
 
@@ -157,7 +159,9 @@ class SeenHostTest {
   }
 
   private static SeenHost seen(Liveness liveness, long generation, long timestamp) {
-    HostAge age = HostAge.of(Duration.ZERO, HostAge.Known.AT_LEAST, 10, 60, Instant.EPOCH);
+    HostAge age =
+        HostAge.of(
+            Mark.HELD, Duration.ZERO, HostAge.Known.AT_LEAST, 10, 60, Duration.ZERO, Instant.EPOCH);
     return new SeenHost(2, "kvm2", generation, timestamp, 10, liveness, age, Optional.empty());
   }
 
