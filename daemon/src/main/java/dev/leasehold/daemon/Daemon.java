@@ -332,7 +332,10 @@ final class Daemon {
         Report raw = report(context.recovery(), registry);
         List<Problem> found = survey.join().problems(raw);
         context.problems().update(found, it -> mayPersist(it, raw, context));
-        context.events().incidents().update(raw.withProblems(context.problems().shown(found)));
+        context
+            .events()
+            .incidents()
+            .update(raw.with(raw.guests(), context.problems().shown(found)));
       } catch (RuntimeException | Error e) {
         taskFailed("problems", e);
         Problem blind = ProblemKind.SERVICE_UNAVAILABLE.problem().because("internal error: " + e);
@@ -354,7 +357,7 @@ final class Daemon {
   }
 
   private Report tracked(Report raw, EventLog events) {
-    return raw.withProblems(events.problems().shown(survey.join().problems(raw)));
+    return raw.with(raw.guests(), events.problems().shown(survey.join().problems(raw)));
   }
 
   private Report report(DaemonRecovery recovery, ProblemRegistry problems) {

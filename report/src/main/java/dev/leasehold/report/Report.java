@@ -50,32 +50,17 @@ public record Report(
     return VERSION;
   }
 
-  /** Returns this report with other problems. */
-  public Report withProblems(List<Problem> others) {
+  /** Returns this report with other guests and problems. */
+  public Report with(List<Guest> otherGuests, List<Problem> otherProblems) {
     return new Report(
         host,
         hosts,
         offline,
         stores,
         outages,
-        guests,
+        otherGuests,
         deletedGuests,
-        others,
-        problemsOfOthers,
-        endedIncidents);
-  }
-
-  /** Returns this report with other guests. */
-  public Report withGuests(List<Guest> others) {
-    return new Report(
-        host,
-        hosts,
-        offline,
-        stores,
-        outages,
-        others,
-        deletedGuests,
-        problems,
+        otherProblems,
         problemsOfOthers,
         endedIncidents);
   }

@@ -4,7 +4,6 @@ package dev.leasehold.cli.view;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import java.util.Locale;
-import java.util.function.Function;
 
 /** The state of a lease, judged by its file and by the hosts of its holders. */
 enum LeaseState {
@@ -26,7 +25,7 @@ enum LeaseState {
     return name().toLowerCase(Locale.ROOT);
   }
 
-  static LeaseState of(LeaseLine lease, Function<HolderLine, Holding> holdings) {
+  static LeaseState of(LeaseLine lease, View view) {
     if (lease.fault().isPresent()) {
       return DAMAGED;
     }
@@ -35,7 +34,7 @@ enum LeaseState {
     }
     LeaseState state = FREE;
     for (HolderLine holder : lease.holders()) {
-      Holding holding = holdings.apply(holder);
+      Holding holding = view.holding(holder);
       if (holding.holds() && !holder.shared()) {
         return EXCLUSIVE;
       }

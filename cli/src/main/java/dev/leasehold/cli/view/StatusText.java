@@ -128,7 +128,9 @@ public final class StatusText {
       String resumed = view.report().daemon().resumed();
       text.append(isJoined && !resumed.isEmpty() ? line("daemon", resumed) : "");
       others(text, view);
-      view.openLoss().ifPresent(loss -> stopped(text, loss));
+      view.report().losses().stream()
+          .filter(it -> !it.isOver())
+          .forEach(it -> text.append(stopped(it)));
     }
     // An empty directory may be the mount point of a share that is not mounted.
     if (view.fault().isEmpty() && (all || view.store().lockspace().isEmpty())) {
@@ -148,19 +150,15 @@ public final class StatusText {
     return String.format("%-17s%s%n", label, message);
   }
 
-  /** Appends what became of each holder of a lost lockspace. */
-  private static void stopped(StringBuilder text, StatusDocument.Loss loss) {
-    Instant now = HostPorts.clock().wallTime();
-    for (StatusDocument.StoppedHolder holder : loss.holders()) {
-      String name = holder.label().describe();
-      String end =
-          holder
-              .ended()
-              .map(at -> "ended at " + ClockTime.of(at, now))
-              .orElse(holder.outcome().text());
-      String who = Printable.line(name.isEmpty() ? "a process" : name);
-      text.append(line("stopped", "%s (pid %d), %s".formatted(who, holder.pid(), end)));
-    }
+  /** A line that says what became of a holder of a lost lockspace. */
+  private static String stopped(StatusDocument.Loss loss) {
+    String name = loss.holder().describe();
+    String end =
+        loss.ended()
+            .map(at -> "ended at " + ClockTime.of(at, HostPorts.clock().wallTime()))
+            .orElse(loss.outcome().text());
+    String who = Printable.line(name.isEmpty() ? "a process" : name);
+    return line("stopped", "%s (pid %d), %s".formatted(who, loss.pid(), end));
   }
 
   /** The daemon's state in the directory, or why it could not be queried. */

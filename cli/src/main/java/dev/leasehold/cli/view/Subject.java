@@ -114,9 +114,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   /** Gets a report with the leases of this subject. */
   View search(Terminal terminal) throws Failure {
     List<String> leases = new ArrayList<>(List.of(lease));
-    if (!isPath()) {
-      definedLeases().ifPresent(leases::addAll);
-    }
+    definedLeases().ifPresent(leases::addAll);
     LeaseQuery query = new LeaseQuery(leases, Optional.of(operand).filter(_ -> !isPath()));
     return View.of(Reports.of(directory, terminal), Detail.QUERY, query, terminal);
   }
@@ -203,7 +201,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
 
   /** Whether libvirt knows a guest of that name on this host. */
   boolean isDefinedGuest() {
-    return !isPath() && GuestDisks.ofGuest(operand).isPresent();
+    return definedLeases().isPresent();
   }
 
   String description() {
@@ -376,14 +374,16 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
 
   /** The names of the guest's leases, if it has a definition on this host. */
   private Optional<List<String>> definedLeases() {
-    return GuestDisks.ofGuest(operand)
+    return Optional.of(operand)
+        .filter(_ -> !isPath())
+        .flatMap(GuestDisks::ofGuest)
         .map(disks -> disks.stream().map(disk -> Disk.leaseName(disk.path())).toList());
   }
 
   /** Whether a disk that is wanted has no lease yet. */
   boolean needsNewLease(List<LeaseLine> leases) {
     List<String> names = leases.stream().map(LeaseLine::name).toList();
-    Optional<List<String>> wanted = isPath() ? Optional.empty() : definedLeases();
+    Optional<List<String>> wanted = definedLeases();
     return wanted.isPresent() ? !names.containsAll(wanted.get()) : leases.isEmpty();
   }
 

@@ -16,14 +16,12 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.report.Report;
-import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.LeaseQuery;
 import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.status.StoreReport;
 import dev.leasehold.report.verdict.RecordedGuests;
 import dev.leasehold.report.verdict.SeenHost;
-import dev.leasehold.report.verdict.StopOutcome;
 import dev.leasehold.run.local.RunRecord;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -116,21 +114,6 @@ public final class View {
 
   RecordedGuests recordedGuests() {
     return new RecordedGuests(report.report());
-  }
-
-  /**
-   * The last loss that is not over: this host has not rejoined since, and either the lockspace is
-   * that of this store, or one of its former holders still runs.
-   */
-  Optional<StatusDocument.Loss> openLoss() {
-    String path = store.here().map(DaemonSpace::path).orElse(directory.lockspacePath());
-    return report.losses().stream()
-        .filter(loss -> !loss.isOver())
-        .filter(
-            loss ->
-                loss.path().equals(path)
-                    || loss.holders().stream().anyMatch(it -> it.outcome() == StopOutcome.RUNS))
-        .reduce((_, last) -> last);
   }
 
   // ---- faults ----
@@ -286,7 +269,7 @@ public final class View {
   }
 
   LeaseState state(LeaseLine lease) {
-    return LeaseState.of(lease, this::holding);
+    return LeaseState.of(lease, this);
   }
 
   /** The current holders of a lease. */

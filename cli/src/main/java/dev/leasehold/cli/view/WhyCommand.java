@@ -24,7 +24,7 @@ import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.GuestText;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.json.Json;
-import dev.leasehold.report.status.StatusDocument;
+import dev.leasehold.report.status.StatusDocument.Loss;
 import dev.leasehold.report.verdict.HostStanding;
 import dev.leasehold.report.verdict.StopOutcome;
 import java.time.Instant;
@@ -162,16 +162,10 @@ public final class WhyCommand extends Subcommand {
 
   /** Says that the subject is a guest which cannot use its disks, on whichever host. */
   static Optional<WhyAnswer> unavailableDisk(String subject, List<Problem> all) {
-    return ProblemText.lines(
-            all.stream()
-                .filter(
-                    it ->
-                        it.kind() == ProblemKind.DISK_UNAVAILABLE
-                            && it.get(Field.GUEST).equals(subject))
-                .toList())
-        .stream()
-        .map(WhyAnswer::of)
-        .findFirst();
+    return all.stream()
+        .filter(it -> it.kind() == ProblemKind.DISK_UNAVAILABLE && it.subject().equals(subject))
+        .findFirst()
+        .map(it -> WhyAnswer.of(ProblemText.lines(List.of(it)).getFirst()));
   }
 
   /** Returns the problems of the subject that neither {@link #here} nor {@link #down} tells. */
@@ -216,7 +210,7 @@ public final class WhyCommand extends Subcommand {
   }
 
   private static Optional<WhyAnswer> down(Subject subject, View view, Instant now) {
-    return view.recordedGuests()
+    return view.report()
         .report()
         .flatMap(report -> DownGuest.explain(report, subject.operand(), now));
   }
@@ -492,27 +486,24 @@ public final class WhyCommand extends Subcommand {
     if (view.report().guestsHere().contains(subject.operand())) {
       return Optional.empty();
     }
-    for (StatusDocument.Loss loss : view.report().losses().reversed()) {
-      for (StatusDocument.StoppedHolder holder : loss.holders()) {
-        if (holder.label().guest() && holder.label().name().equals(subject.operand())) {
-          StopOutcome fate = holder.outcome();
-          // A guest that has not ended may still write here, wherever else it runs.
-          boolean isOver =
-              fate == StopOutcome.ENDED
-                  && leases.stream()
-                      .flatMap(lease -> lease.lastNoteOf(subject.operand()).stream())
-                      .anyMatch(note -> note.acquiredAt() >= loss.at().getEpochSecond());
-          String since = ClockTime.of(loss.at(), now) + ": " + loss.why();
-          return isOver ? Optional.empty() : Optional.of(stopped(subject, view, fate, since));
-        }
-      }
-    }
-    return Optional.empty();
+    return view.report().losses().reversed().stream()
+        .filter(loss -> loss.holder().guest() && loss.holder().name().equals(subject.operand()))
+        .findFirst()
+        // A guest that has not ended may still write here, wherever else it runs.
+        .filter(loss -> loss.outcome() != StopOutcome.ENDED || !hasRunSince(loss, leases))
+        .map(loss -> stopped(subject, view, loss, now));
   }
 
-  private static WhyAnswer stopped(Subject subject, View view, StopOutcome fate, String since) {
+  private static boolean hasRunSince(Loss loss, List<LeaseLine> leases) {
+    return leases.stream()
+        .flatMap(lease -> lease.lastNoteOf(loss.holder().name()).stream())
+        .anyMatch(note -> note.acquiredAt() >= loss.at().getEpochSecond());
+  }
+
+  private static WhyAnswer stopped(Subject subject, View view, Loss loss, Instant now) {
+    String since = ClockTime.of(loss.at(), now) + ": " + loss.why();
     String guest = subject.guest();
-    return switch (fate) {
+    return switch (loss.outcome()) {
       case RUNS ->
           WhyAnswer.critical(
               guest + " STILL RUNS, and its leases are lost since " + since,

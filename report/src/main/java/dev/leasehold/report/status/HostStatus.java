@@ -16,7 +16,7 @@ import dev.leasehold.report.LossReport;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
-import dev.leasehold.report.status.StatusDocument.StoppedHolder;
+import dev.leasehold.report.status.StatusDocument.Loss;
 import dev.leasehold.report.status.StoreReport.Fault;
 import dev.leasehold.report.status.StoreScanner.Head;
 import dev.leasehold.report.status.StoreScanner.Scan;
@@ -25,6 +25,7 @@ import dev.leasehold.report.verdict.LeaseUsage;
 import dev.leasehold.report.verdict.ProblemList;
 import dev.leasehold.report.verdict.RecordedGuests;
 import dev.leasehold.report.verdict.SeenHost;
+import dev.leasehold.report.verdict.StopOutcome;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -151,16 +152,11 @@ public final class HostStatus {
         now);
   }
 
-  private StatusDocument.Loss withOutcomes(LossReport loss) {
-    List<StoppedHolder> holders =
-        loss.holders().stream()
-            .map(
-                it ->
-                    new StoppedHolder(
-                        it.process().pid(), it.label(), host.outcomes().of(it), it.ended()))
-            .toList();
-    return new StatusDocument.Loss(
-        loss.path(), loss.at(), loss.why(), loss.over().isPresent(), holders);
+  private Loss lossOf(LossReport loss, LossReport.Stopped holder) {
+    boolean isOver = loss.over().isPresent();
+    int pid = holder.process().pid();
+    StopOutcome outcome = host.outcomes().of(holder);
+    return new Loss(loss.at(), loss.why(), isOver, pid, holder.label(), outcome, holder.ended());
   }
 
   /** Returns this host's problems and those that the store shows, the most urgent first. */
@@ -296,7 +292,9 @@ public final class HostStatus {
         shown.fault(),
         shown.readAt(),
         host.usage(store),
-        host.losses().stream().map(this::withOutcomes).toList(),
+        host.losses().stream()
+            .flatMap(loss -> loss.holders().stream().map(it -> lossOf(loss, it)))
+            .toList(),
         host.holders().stream()
             .map(HolderSnapshot::label)
             .filter(HolderLabel::guest)
@@ -327,10 +325,11 @@ public final class HostStatus {
     Predicate<Report.Guest> isLeftOut =
         it -> isRunningHealthy(it) || (isUnread && it.state() == Report.Guest.State.UNKNOWN);
     String ownName = report.host().name();
-    return report.withGuests(
+    return report.with(
         report.guests().stream()
             .filter(guest -> guest.host().equals(ownName) || !isLeftOut.test(guest))
-            .toList());
+            .toList(),
+        report.problems());
   }
 
   private static boolean isRunningHealthy(Report.Guest guest) {

@@ -15,6 +15,7 @@ import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
@@ -98,7 +99,7 @@ public final class ReportMaker {
     try {
       Duration left = PAGE_TIMEOUT.minusNanos(clock.bootNanos() - askedAt);
       if (left.toMillis() > 0) {
-        boolean _ = scanner.await(askedAt, /* withLeases= */ true, left);
+        boolean _ = scanner.await(() -> scanner.hasRead(askedAt, /* withLeases= */ true), left);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -208,12 +209,6 @@ public final class ReportMaker {
     return true;
   }
 
-  /** A wait for a condition, which returns false if its limit has passed. */
-  @FunctionalInterface
-  private interface TimedWait {
-    boolean await(Duration limit) throws InterruptedException;
-  }
-
   /** The wait of one command for the reads that it needs. */
   private final class Wait {
     private final Client client;
@@ -227,7 +222,7 @@ public final class ReportMaker {
     }
 
     void awaitReads(boolean withLeases) throws IOException {
-      await(limit -> scanner.await(askedAt, withLeases, limit));
+      await(() -> scanner.hasRead(askedAt, withLeases));
     }
 
     /** Returns the leases that the query has found; empty unless the search has come to its end. */
@@ -237,7 +232,7 @@ public final class ReportMaker {
         return Optional.empty();
       }
       try {
-        await(limit -> scanner.await(search.get(), limit));
+        await(search.get()::isOver);
         return search.get().result();
       } finally {
         search.get().giveUp();
@@ -254,9 +249,10 @@ public final class ReportMaker {
       }
     }
 
-    private void await(TimedWait reads) throws IOException {
+    private void await(BooleanSupplier haveEnded) throws IOException {
       try {
-        while (!reads.await(KEEP_ALIVE.dividedBy(4)) && !hasPassed(MAX_WAIT, askedAt)) {
+        while (!scanner.await(haveEnded, KEEP_ALIVE.dividedBy(4))
+            && !hasPassed(MAX_WAIT, askedAt)) {
           continueWaiting();
         }
       } catch (InterruptedException e) {

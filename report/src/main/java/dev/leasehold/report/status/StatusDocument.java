@@ -29,7 +29,7 @@ import java.util.stream.Collectors;
  * @param notCurrent says why the store cannot be read, and how old the guests' states are
  * @param report what the daemon's services report; empty unless a daemon of Leasehold has answered
  * @param leaseDir this and the components up to {@code readAt} are those of the {@link #store}
- * @param losses the losses of leases in this boot of the host, in any lockspace, oldest first
+ * @param losses the holders that have lost their leases in this boot of the host, oldest first
  * @param guestsHere the names of the guests that have leases on this host
  * @param guestsReadAt when the records of the guests were read; empty if they were not
  * @param histories empty unless the command has asked for {@link Detail#GUESTS}
@@ -105,21 +105,19 @@ public record StatusDocument(
   }
 
   /**
-   * A loss of all leases of a lockspace on this host.
+   * A process that was told to stop, because this host has lost its leases in a lockspace.
    *
-   * @param path the path of the lockspace
    * @param isOver whether this host has joined that lockspace again
-   */
-  public record Loss(
-      String path, Instant at, String why, boolean isOver, List<StoppedHolder> holders) {}
-
-  /**
-   * A process that was told to stop because its leases were lost.
-   *
    * @param ended when the process ended; empty if that was not seen
    */
-  public record StoppedHolder(
-      int pid, HolderLabel label, StopOutcome outcome, Optional<Instant> ended) {}
+  public record Loss(
+      Instant at,
+      String why,
+      boolean isOver,
+      int pid,
+      HolderLabel holder,
+      StopOutcome outcome,
+      Optional<Instant> ended) {}
 
   /** Returns what is known of the lease store, in the form in which commands judge it. */
   public StoreReport store() {

@@ -27,7 +27,7 @@ public final class StatusSocket {
    * Changes whenever the records of the {@link StatusDocument} do. A daemon of another format
    * answers nothing, and the command then makes the report itself.
    */
-  private static final String FORMAT = "6";
+  private static final String FORMAT = "7";
 
   /** The line with which root asks for a test notification, instead of a {@link Question}. */
   public static final String TEST_NOTIFICATION = "test-notify\n";

@@ -200,41 +200,26 @@ final class StoreScanner {
   synchronized Optional<LeaseSearch> search(LeaseQuery query) {
 
     Stream<String> guard = directory.store().creationLease().stream();
-    return head.filter(it -> it.hasAllNames() && fault.isEmpty() && !isStuck(mode.timeout))
-        .map(it -> Stream.concat(it.names().stream(), guard).toList())
-        .map(names -> begin(new LeaseSearch(query, names, limits.records() / SEARCHES)));
-  }
-
-  private synchronized LeaseSearch begin(LeaseSearch job) {
+    if (head.filter(Head::hasAllNames).isEmpty() || fault.isPresent() || isStuck(mode.timeout)) {
+      return Optional.empty();
+    }
+    List<String> names = Stream.concat(head.get().names().stream(), guard).toList();
+    LeaseSearch job = new LeaseSearch(query, names, limits.records() / SEARCHES);
     jobs.removeIf(LeaseSearch::isOver);
     jobs.add(job);
     start();
-    return job;
+    return Optional.of(job);
   }
 
   /**
-   * Waits at most for {@code limit} until the reads of a job have ended or hang.
+   * Waits at most for {@code limit} until some reads have ended or hang.
    *
    * @return false if the storage answers, and reads are left to be made
    */
-  synchronized boolean await(LeaseSearch job, Duration limit) throws InterruptedException {
-    return await(() -> job.isOver() || reader.isEmpty() || isStuck(mode.timeout), limit);
-  }
-
-  /**
-   * Waits at most for {@code limit} until the reads requested up to {@code askedAt} have ended or
-   * hang.
-   *
-   * @param withLeases whether the requests for leases count, too
-   * @return false if the storage answers, and reads are left to be made
-   */
-  synchronized boolean await(long askedAt, boolean withLeases, Duration limit)
+  synchronized boolean await(BooleanSupplier haveEnded, Duration limit)
       throws InterruptedException {
-    return await(() -> isDone(askedAt, withLeases), limit);
-  }
-
-  private synchronized boolean await(BooleanSupplier isDone, Duration limit)
-      throws InterruptedException {
+    BooleanSupplier isDone =
+        () -> reader.isEmpty() || isStuck(mode.timeout) || haveEnded.getAsBoolean();
     long end = clock.bootNanos() + limit.toNanos();
     while (!isDone.getAsBoolean() && clock.bootNanos() < end) {
       wait(limit.toMillis());
@@ -247,11 +232,10 @@ final class StoreScanner {
     lastUse = clock.bootNanos();
   }
 
-  private boolean isDone(long askedAt, boolean withLeases) {
+  /** Whether the reads of the hosts, or all reads, that were requested up to a time have ended. */
+  synchronized boolean hasRead(long askedAt, boolean withLeases) {
     boolean hasLeases = furtherLeases == 0 && !hasLeaseOlderThan(Math.min(askedAt, leasesWantedAt));
-    return reader.isEmpty()
-        || isStuck(mode.timeout)
-        || (headReadAt >= askedAt && (hasLeases || !withLeases));
+    return headReadAt >= askedAt && (hasLeases || !withLeases);
   }
 
   private boolean hasLeaseOlderThan(long time) {

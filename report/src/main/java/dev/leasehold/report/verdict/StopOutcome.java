@@ -6,25 +6,24 @@ import dev.leasehold.console.HolderNames;
 /** What became of a holder that was told to stop. The most dangerous outcome comes first. */
 public enum StopOutcome {
   /** The process still runs, and still has its leases. */
-  RUNS("is being stopped", "STILL RUNS", "STILL RUN"),
+  RUNS("STILL RUNS", "STILL RUN"),
   /** The process is alive without leases, as when libvirt's sanlock plugin has paused the guest. */
-  PAUSED("is paused, without leases", "is paused", "are paused"),
+  PAUSED("is paused", "are paused"),
   /** The process has exited. */
-  ENDED("has ended", "was stopped", "were stopped");
+  ENDED("was stopped", "were stopped");
 
-  private final String text;
   private final String one;
   private final String more;
 
-  StopOutcome(String text, String one, String more) {
-    this.text = text;
+  StopOutcome(String one, String more) {
+
     this.one = one;
     this.more = more;
   }
 
-  /** Returns the words that follow the holder's name in a table. */
+  /** Returns the words that follow one holder's name. */
   public String text() {
-    return text;
+    return one;
   }
 
   /** For example {@code guests db2 and web1 were stopped}. */
