@@ -162,7 +162,10 @@ public final class ProblemText {
 
   /** Says in one line what to do, and on which host; empty if the problem needs no attention. */
   public static Optional<String> action(Problem problem) {
-    return Optional.of(oneLine(reportedBy(problem) + remedy(problem)))
+    String remedy = remedy(problem);
+    boolean namesHost =
+        problem.reporter().filter(host -> remedy.contains(" on " + host)).isPresent();
+    return Optional.of(oneLine(namesHost ? remedy : reportedBy(problem) + remedy))
         .filter(_ -> problem.needsAttention());
   }
 
@@ -338,7 +341,8 @@ public final class ProblemText {
                   .formatted(
                       host,
                       problem.time(Field.SINCE).map(ClockTime::withDate).orElse(UNKNOWN_TIME)),
-              "bring it back, or if it is gone for good: leasehold retire " + ShellWord.of(host));
+              "bring that host back, or if it is gone for good: leasehold retire "
+                  + ShellWord.of(host));
       case DEFINITION_NOT_KEPT ->
           new Words(
               "guest %s would not fail over if this host died: its definition cannot be saved in %s: %s"
@@ -471,8 +475,8 @@ public final class ProblemText {
       return latest;
     }
     return problem.time(Field.EARLIEST).isPresent()
-        ? "can be stopped as early as " + time(problem, Field.EARLIEST) + ", and " + latest
-        : "can be stopped at any time, and " + latest;
+        ? "may have to be stopped as early as " + time(problem, Field.EARLIEST) + ", and " + latest
+        : "may have to be stopped at any time, and " + latest;
   }
 
   private static Words failoverComing(Problem problem) {
@@ -499,8 +503,8 @@ public final class ProblemText {
   private static String lost(Problem problem) {
     return problem
         .time(Field.SINCE)
-        .map(at -> "LOST since " + ClockTime.of(at, Instant.now()) + ": ")
-        .orElse("LOST: ");
+        .map(at -> "LEASES LOST since " + ClockTime.of(at, Instant.now()) + ": ")
+        .orElse("LEASES LOST: ");
   }
 
   /** Names the lockspace of a problem, unless it is that of this host's lease store. */

@@ -54,7 +54,7 @@ class AdviceTest {
   void anOutageNeverNamesItsLimitWithoutTheEarliestStop() {
     for (ProblemKind kind : List.of(ProblemKind.STORAGE_OUTAGE, ProblemKind.STORAGE_FULL)) {
       Problem outage = kind.problem().with(Field.UNTIL, NOW.plusSeconds(900));
-      assertThat(ProblemText.message(outage)).contains("can be stopped at any time");
+      assertThat(ProblemText.message(outage)).contains("stopped at any time");
       assertThat(ProblemText.message(outage.with(Field.EARLIEST, NOW.plusSeconds(45))))
           .containsPattern("as early as [0-9:]+:45, and are stopped at [0-9:]+:00 at the latest");
     }

@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.console.ClockTime;
 import dev.leasehold.daemon.events.ProblemTracker.Announced;
 import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.daemon.files.EventName;
@@ -373,6 +374,7 @@ public final class IncidentTracker {
   }
 
   private String endOf(IncidentCourse course) {
+    String at = " at " + ClockTime.of(course.since, clock.wallTime());
     Optional<String> host = Incidents.hostOf(course.id);
     boolean isBack =
         host.filter(
@@ -381,17 +383,17 @@ public final class IncidentTracker {
                         || peers().named(it).filter(peer -> !peer.isGone()).isPresent())
             .isPresent();
     if (isBack) {
-      return host.get() + " was away, and is back";
+      return host.get() + " is back from its failure" + at;
     }
     if (host.isPresent() && course.last.isEmpty()) {
       return host.get() + " has lost its guests";
     }
     if (course.id.equals(Incidents.STORAGE)) {
-      String again = peers().ownName() + " can use the storage of its leases again";
+      String again = "the storage works again for " + peers().ownName() + ", after its fault" + at;
       return course.toldStep() < LEASES_LOST
-          ? again
+          ? again + "; that host did not stop its guests"
           : again
-              + "; it had lost them, and guests that are not restarted automatically"
+              + "; that host had lost its leases, and guests that are not restarted automatically"
               + " stay stopped until you start them";
     }
     boolean isOfSeveral =

@@ -31,7 +31,7 @@ final class ClusterSummary {
           ProblemKind.FAILOVER_FAILS,
           ProblemKind.GUEST_RECORD_DAMAGED);
 
-  private static final String COVER_UNKNOWN = ", but it is not yet known whether a host may fail";
+  private static final String COVER_UNKNOWN = ", and it is not known whether they could fail over";
 
   private final Report report;
 
@@ -81,7 +81,9 @@ final class ClusterSummary {
     }
     // The guests of a host that was not seen to renew lately are still listed as running.
     boolean isUnconfirmed = allRun() && cover().equals(COVER_UNKNOWN) && !mayLackGuests();
-    return Printable.line((isUnconfirmed ? "No guest is known to be down" : guests()) + cover());
+    return isUnconfirmed
+        ? "Still checking whether all guests run, and could fail over"
+        : Printable.line(guests() + cover());
   }
 
   private static boolean runs(Guest guest) {
@@ -121,10 +123,10 @@ final class ClusterSummary {
   private String cover() {
     List<String> needed = neededHosts();
     if (needed.size() > MAX_NAMED_HOSTS) {
-      return ", but " + needed.size() + " hosts must not fail";
+      return ", but those of " + needed.size() + " hosts would not all fail over";
     }
     if (!needed.isEmpty()) {
-      return ", but " + String.join(" and ", needed) + " must not fail";
+      return ", but not all would fail over if " + String.join(" or ", needed) + " failed";
     }
     long withoutHa = started.stream().filter(guest -> guest.ha() == Guest.Ha.OFF).count();
     if (withoutHa == started.size()) {

@@ -95,7 +95,8 @@ public record HostAbsence(String host, List<Problem> problems, List<Guest> guest
       String where =
           find(ProblemKind.FAILOVER_COMING).map(it -> it.get(Field.DESTINATION)).orElse("");
       clauses.add(
-          names(coming).describe("restarts", "restart")
+          names(coming).describe()
+              + " will restart"
               + (where.isEmpty() ? "" : " on " + where)
               + " at "
               + ClockTime.of(at, at));
@@ -104,10 +105,12 @@ public record HostAbsence(String host, List<Problem> problems, List<Guest> guest
       clauses.add(names(starting).describe("is", "are") + " being restarted");
     }
     if (!unfenced().isEmpty()) {
-      clauses.add(names(unfenced()).describe("waits", "wait") + " for its fencing");
+      clauses.add(
+          names(unfenced()).describe("stays", "stay")
+              + " down until you confirm that its power is off");
     }
     if (!stayingDown().isEmpty()) {
-      clauses.add(names(stayingDown()).describe("is", "are") + " not restarted");
+      clauses.add(names(stayingDown()).describe() + " will not restart automatically");
     }
     return ProblemText.oneLine(
         state() + (clauses.isEmpty() ? "" : "; ") + String.join("; ", clauses));
@@ -139,7 +142,7 @@ public record HostAbsence(String host, List<Problem> problems, List<Guest> guest
       return Optional.of(
           ProblemText.oneLine(
               (isBack() ? "to see" : "check " + host + "; to see")
-                  + " why a guest is not restarted, and how to start it, run: "
+                  + " why a guest does not restart, and how to start it, run: "
                   + ProblemText.why(down.getFirst().name())));
     }
     if (isFailoverUnderWay() || isBack()) {

@@ -65,10 +65,9 @@ class HeadlineTest {
     Report report = cluster(State.RUNNING, Ha.ON).build();
     Headline unchecked = Headline.of(USAGE, List.of(), Optional.of(report));
     assertThat(unchecked.line())
-        .isEqualTo("No guest is known to be down, but it is not yet known whether a host may fail");
+        .isEqualTo("Still checking whether all guests run, and could fail over");
     assertThat(unchecked.level()).isNotEqualTo(Level.OK);
-    assertThat(headline(State.UNKNOWN, Ha.ON).line())
-        .contains("(1 unknown), but it is not yet known");
+    assertThat(headline(State.UNKNOWN, Ha.ON).line()).contains("(1 unknown), and it is not known");
   }
 
   @Test
@@ -79,7 +78,7 @@ class HeadlineTest {
             .with(Field.HOST, "kvm1")
             .withSeverity(Severity.NOTICE);
     Headline headline = headline(State.RUNNING, Ha.BLOCKED, notice);
-    assertThat(headline.line()).endsWith("but kvm1 and kvm2 must not fail");
+    assertThat(headline.line()).endsWith("but not all would fail over if kvm1 or kvm2 failed");
     assertThat(headline.level()).isEqualTo(Level.NOTICE);
   }
 
@@ -94,7 +93,7 @@ class HeadlineTest {
   void aGuestThatIsDownIsCritical() {
     Headline headline = headline(State.FAILED, Ha.ON, SLOW, DOWN, OFFLINE);
     assertThat(headline.line())
-        .isEqualTo("kvm2 is down; guest web is not restarted (and 1 more problem)");
+        .isEqualTo("kvm2 is down; guest web will not restart automatically (and 1 more problem)");
     assertThat(headline.level().number()).isEqualTo(2);
     assertThat(headline.isSuccess()).isFalse();
   }
@@ -116,7 +115,8 @@ class HeadlineTest {
             ProblemKind.HOST_LOSS_NOT_COVERED.problem().with(Field.HOST, "kvm1"));
 
     assertThat(Headline.of(USAGE, problems, Optional.of(report.build())).line())
-        .isEqualTo("kvm2 is unresponsive; guest web restarts on kvm1 at " + ClockTime.of(at, at));
+        .isEqualTo(
+            "kvm2 is unresponsive; guest web will restart on kvm1 at " + ClockTime.of(at, at));
   }
 
   @Test

@@ -153,7 +153,7 @@ class StatusVerdictTest {
           .containsPattern(
               "no renewal has succeeded for [0-9]+ s; guest web1 is stopped at " + CLOCK);
       assertThat(first(verdict(box, "guest web1 was stopped")))
-          .containsPattern("^LOST since " + CLOCK + ": no renewal has succeeded");
+          .containsPattern("^LEASES LOST since " + CLOCK + ": no renewal has succeeded");
       // Why it cannot join again is known a moment later.
       box.pollUntil(out -> isOnPage(all, first(out)), status(box, "--no-wait"));
       String pid = "(pid " + guest.pid() + ")";

@@ -120,7 +120,7 @@ class FrozenStorageTest {
                 + " unless it does; check the storage now\n");
     assertThat(awaitStatus("guest web1 was stopped"))
         .containsPattern(
-            "LOST since " + TIME + ": the storage has not answered for [4-9][0-9] s; ");
+            "LEASES LOST since " + TIME + ": the storage has not answered for [4-9][0-9] s; ");
     // While libvirt has it stopped, it may still be a holder.
     assertThat(awaitStatus("ended at")).doesNotContain("exclusive");
     long begin = System.nanoTime();

@@ -149,8 +149,7 @@ class StorageOutageRuns {
     String before = processes(lab);
 
     lab.fault("hang", LEASES, "a", "b");
-    assertThat(awaitStatus(lab, "a", "STORAGE OUTAGE"))
-        .contains("can be stopped as early as", "because labb promises to wait");
+    assertThat(awaitStatus(lab, "a", "STORAGE OUTAGE")).contains("stopped as early as");
     assertThat(lab.leasehold("a", "guests").succeeded().output())
         .containsPattern("NOT CURRENT: the storage of \\S+ does not answer; last read at ")
         .containsPattern("\nmail +(running|active) +laba");
