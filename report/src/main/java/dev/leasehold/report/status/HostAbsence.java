@@ -107,7 +107,7 @@ public record HostAbsence(String host, List<Problem> problems, List<Guest> guest
     if (!unfenced().isEmpty()) {
       clauses.add(
           names(unfenced()).describe("stays", "stay")
-              + " down until you confirm that its power is off");
+              + "  down until its power is confirmed to be off");
     }
     if (!stayingDown().isEmpty()) {
       clauses.add(names(stayingDown()).describe() + " will not restart automatically");
