@@ -11,8 +11,9 @@ import { Pager, button, clock, count, gib, name, note, prose, tag } from "./widg
 const MAX_NAMED_GUESTS = 6;
 const pager = new Pager(12, "hosts");
 
-function guestList({ name: host, guests }) {
-  if (!guests.length) return el("p", { class: "soft" }, "No guests");
+/** @param isKnown false for another host of a cluster without HA, whose guests this host does not know */
+function guestList({ name: host, guests }, isKnown) {
+  if (!guests.length) return isKnown && el("p", { class: "soft" }, "No guests");
   return el("div", { class: "chips" },
     button("show", count(guests.length, "guest"), () => showGuestsOf(host), { class: "link" }),
     guests.slice(0, MAX_NAMED_GUESTS)
@@ -58,7 +59,7 @@ const card = (host, { status, guests }, isOld) =>
     host.note && el("p", {}, prose(host.note)),
     host.since && el("p", {}, `since ${clock(host.since, status)}`),
     memory(host),
-    guestList(host),
+    guestList(host, host.own || guests.some(guest => guest.uuid)),
     isAdmin() && host.sealed && actions(host, guests, isOld));
 
 export function drawHosts(view, isOld) {
