@@ -38,7 +38,8 @@ final class LibvirtService {
     kvm1.ok("systemctl start " + unit);
     awaitState(hosts.kvm2(), guest, "running");
     kvm1.until(
-        "leasehold status --no-wait --json | grep -z '\"guests\"' | grep -zv '\"kind\": \"host_unfit\"'");
+        "leasehold status --no-wait --json | grep -z '\"guests\"' | grep -zv '\"kind\":"
+            + " \"host_unfit\"'");
     assertThat(processes(hosts, guest)).isEqualTo(1);
   }
 

@@ -57,7 +57,8 @@ final class PoolPart {
               ? ShellWord.of(beside.toString())
               : "DIRECTORY";
       plan.note(
-          "libvirt has no storage pool on the share, so new guests get local disks and cannot fail over. To create one, add on each host: --pool "
+          "libvirt has no storage pool on the share, so new guests get local disks and cannot fail"
+              + " over. To create one, add on each host: --pool "
               + example);
     }
   }

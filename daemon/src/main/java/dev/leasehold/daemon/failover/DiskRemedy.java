@@ -23,7 +23,9 @@ enum DiskRemedy {
     String name = ShellWord.of(guest);
     String repair = "repair %s on %s".formatted(storage, host);
     String steps =
-        "%s. If that takes too long, and %s works on another host, run on %s: \"%s\", which moves the healthy guests; then \"reboot --force --no-sync\", which resets %3$s with all guests that are left. %s";
+        "%s. If that takes too long, and %s works on another host, run on %s: \"%s\", which moves"
+            + " the healthy guests; then \"reboot --force --no-sync\", which resets %3$s with all"
+            + " guests that are left. %s";
     String endDrain = "After the repair, run on %s: leasehold drain --end".formatted(host);
     return switch (this) {
       case REPAIR -> repair + "; no other host has this disk";
