@@ -71,7 +71,7 @@ final class LastSeenKeeper {
    * Saves the newest renewals without the usual delay, because the running daemon has found its
    * delta lease overwritten.
    */
-  synchronized void wasOverwritten() {
+  synchronized void saveAfterOverwrite() {
     latest.ifPresent(this::write);
   }
 

@@ -43,7 +43,7 @@ final class StoreAdmission implements StoreMembership.Admission {
                 lockspace,
                 () -> {
                   change.requireShared();
-                  boolean isReady = store.isReady(services.config());
+                  boolean isReady = store.adoptLockspace(services.config());
                   if (isReady) {
                     known.requireSame(membership.identity());
                     known.requireCurrent();

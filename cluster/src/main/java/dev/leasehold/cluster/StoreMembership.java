@@ -774,7 +774,7 @@ final class StoreMembership implements AutoCloseable {
     @Override
     public void lost(Name lockspace, LossReason reason, String message) {
       if (reason == LossReason.CORRUPT && lockspace.sameName(name)) {
-        lastSeen.wasOverwritten();
+        lastSeen.saveAfterOverwrite();
       }
       gone(lockspace);
     }

@@ -112,7 +112,7 @@ class StoreMembershipTest {
     Files.createLink(leases.resolve(LeaseholdConfig.LOCKSPACE), secret);
     LeaseholdConfig config = config("disk_lease_dir = \"" + leases + "\"\ngroup = \"+65534\"\n");
     Map<String, Object> before = Files.readAttributes(secret, "unix:uid,gid,mode");
-    assertThatThrownBy(() -> LeaseStore.at(host(), config.store()).isReady(config))
+    assertThatThrownBy(() -> LeaseStore.at(host(), config.store()).adoptLockspace(config))
         .isInstanceOf(LeaseFailure.class)
         .hasMessageContaining("cannot be given to another user or group");
     assertThat(Files.readAttributes(secret, "unix:uid,gid,mode")).isEqualTo(before);

@@ -48,7 +48,7 @@ import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.ServiceManager;
 import dev.leasehold.linux.Signals;
 import dev.leasehold.linux.Threads;
-import dev.leasehold.linux.socket.HandedOver;
+import dev.leasehold.linux.socket.InheritedDescriptors;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.KernelWatchdogs;
 import dev.leasehold.ondisk.Name;
@@ -87,7 +87,7 @@ final class Daemon {
   private final DaemonOptions options;
   private final Environment environment;
 
-  private final HandedOver handedOver;
+  private final InheritedDescriptors inheritedDescriptors;
   private final DaemonLog log;
   private final Runnable whenReady;
   private final ServiceManager service;
@@ -103,8 +103,11 @@ final class Daemon {
    * @param whenReady called once when clients can connect
    */
   Daemon(
-      ConfigurationFiles configuration, HandedOver handedOver, DaemonLog log, Runnable whenReady) {
-    this.handedOver = handedOver;
+      ConfigurationFiles configuration,
+      InheritedDescriptors inheritedDescriptors,
+      DaemonLog log,
+      Runnable whenReady) {
+    this.inheritedDescriptors = inheritedDescriptors;
     this.configuration = configuration;
     this.options = configuration.settings().options();
     this.environment = configuration.settings().environment();
@@ -185,7 +188,7 @@ final class Daemon {
             why ->
                 problems.begin("run directory", ProblemKind.FOREIGN_FILES.problem().because(why)));
     try (UnixSockets sockets = new UnixSockets()) {
-      KeptSockets kept = new KeptSockets(service, handedOver, sockets, log::warn);
+      KeptSockets kept = new KeptSockets(service, inheritedDescriptors, sockets, log::warn);
       DaemonRecovery recovery = recover(ports, kept, events, problems);
       OutageFiles files = new OutageFiles(kept, recovery.manager());
       DaemonContext context =

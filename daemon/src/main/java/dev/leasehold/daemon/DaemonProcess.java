@@ -20,7 +20,7 @@ import dev.leasehold.linux.Account;
 import dev.leasehold.linux.HostLimits;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.SystemLog;
-import dev.leasehold.linux.socket.HandedOver;
+import dev.leasehold.linux.socket.InheritedDescriptors;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -78,10 +78,14 @@ public final class DaemonProcess {
       HostLimits.leaveTerminal();
     }
     DaemonLog log = log(settings, background);
-    Optional<HandedOver> handedOver = Optional.empty();
+    Optional<InheritedDescriptors> inheritedDescriptors = Optional.empty();
     try {
-      handedOver = Optional.of(handedOver());
-      new Daemon(configuration, handedOver.get(), log, background ? Background::ready : () -> {})
+      inheritedDescriptors = Optional.of(inheritedDescriptors());
+      new Daemon(
+              configuration,
+              inheritedDescriptors.get(),
+              log,
+              background ? Background::ready : () -> {})
           .run();
       return 0;
     } catch (IOException | RuntimeException e) {
@@ -89,8 +93,9 @@ public final class DaemonProcess {
       log.error("the daemon cannot start: " + message);
       if (background) {
         Background.report(message);
-      } else if (handedOver.isPresent() && !ConfigurationFiles.isNeeded(settings.environment())) {
-        RefusingDaemon.serve(message, handedOver.get(), log, changed);
+      } else if (inheritedDescriptors.isPresent()
+          && !ConfigurationFiles.isNeeded(settings.environment())) {
+        RefusingDaemon.serve(message, inheritedDescriptors.get(), log, changed);
       }
       return CANNOT_START;
     } finally {
@@ -110,15 +115,15 @@ public final class DaemonProcess {
     }
   }
 
-  private static HandedOver handedOver() throws IOException {
-    return HandedOver.of(System.getenv(), ProcessHandle.current().pid());
+  private static InheritedDescriptors inheritedDescriptors() throws IOException {
+    return InheritedDescriptors.of(System.getenv(), ProcessHandle.current().pid());
   }
 
   /** Refuses clients for a while. The caller prints the mistake when this process exits. */
   private static void refuse(BadOptionException mistake, BooleanSupplier changed) {
     DaemonLog log = new DaemonLog(new LinuxClock(), ZoneId.systemDefault(), List.of());
     try {
-      RefusingDaemon.serve(mistake.message(), handedOver(), log, changed);
+      RefusingDaemon.serve(mistake.message(), inheritedDescriptors(), log, changed);
     } catch (IOException e) {
       log.warn(FailureMessages.describe(e));
     }

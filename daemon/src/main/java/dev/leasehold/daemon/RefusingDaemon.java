@@ -18,7 +18,7 @@ import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.NoWatchdog;
 import dev.leasehold.linux.ServiceManager;
-import dev.leasehold.linux.socket.HandedOver;
+import dev.leasehold.linux.socket.InheritedDescriptors;
 import dev.leasehold.linux.socket.RebindingListener;
 import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.linux.socket.UnixSockets;
@@ -55,7 +55,7 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
    *
    * @param over whether there is reason to try the start again earlier
    */
-  static void serve(String why, HandedOver sockets, DaemonLog log, BooleanSupplier over) {
+  static void serve(String why, InheritedDescriptors sockets, DaemonLog log, BooleanSupplier over) {
     Map<String, String> variables = System.getenv();
     Optional<Integer> libvirt = sockets.take(LibvirtService.SYSTEMD_NAME);
     Optional<Integer> sanlock = sockets.take(SanlockService.SYSTEMD_NAME);

@@ -100,7 +100,7 @@ public final class GuestDisks {
   public static List<String> belowExclusive(Domain domain) {
     return domain.disks().stream()
         .filter(disk -> !disk.shared())
-        .flatMap(disk -> disk.below().stream())
+        .flatMap(disk -> disk.backingImages().stream())
         .toList();
   }
 
@@ -111,7 +111,7 @@ public final class GuestDisks {
             disk ->
                 Stream.of(
                     domain.media().contains(disk.path()) ? List.<String>of() : List.of(disk.path()),
-                    disk.below()))
+                    disk.backingImages()))
         .flatMap(List::stream)
         .distinct()
         .toList();

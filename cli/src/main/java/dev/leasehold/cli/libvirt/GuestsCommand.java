@@ -526,7 +526,7 @@ public final class GuestsCommand extends Subcommand {
         isStopped ? Guest.State.STOPPED : Guest.State.UNKNOWN,
         record.run().host(),
         record.isProtected(),
-        record.guest().wanted() ? Guest.Ha.ON : Guest.Ha.OFF,
+        record.guest().wantsRestart() ? Guest.Ha.ON : Guest.Ha.OFF,
         Optional.empty(),
         isStopped
             ? ""

@@ -184,7 +184,7 @@ public final class HaCommand extends Subcommand {
       throws IOException {
     return store
         .record(guest)
-        .map(it -> it.guest().bound())
+        .map(it -> it.guest().hostBinding())
         .filter(it -> !it.isEmpty())
         .map("it has "::concat)
         .or(

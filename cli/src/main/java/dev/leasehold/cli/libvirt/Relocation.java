@@ -34,7 +34,7 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
       return move(host.requireRecord(guest), target.orElse(here));
     }
     if (target.filter(host::isHere).isPresent()) {
-      return isAlreadyOn(guest, target.get());
+      return reportAlreadyOn(guest, target.get());
     }
     if (target.isEmpty() && host.store().isEmpty()) {
       throw new UsageException(
@@ -49,7 +49,7 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
     if (host.isHere(target)
         ? record.run().machine().equals(host.machine().id())
         : target.equalsIgnoreCase(record.run().host())) {
-      return isAlreadyOn(record.guest().name(), target);
+      return reportAlreadyOn(record.guest().name(), target);
     }
     FailoverFacts facts = host.facts();
     announcePause(List.of(record), facts);
@@ -128,7 +128,7 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
     return host.exitCode(staying.isEmpty());
   }
 
-  private int isAlreadyOn(String guest, String target) {
+  private int reportAlreadyOn(String guest, String target) {
     host.printLine("guest %s is on %s already".formatted(guest, target));
     return ExitCode.OK.number();
   }

@@ -149,7 +149,7 @@ final class RecoveryPart {
     warnOfUnknownHosts(steps.hosts());
     terminal.print(
         planText(steps.restoredTo(), steps.examined(), steps.guests().machine(), steps.awaited()));
-    if (options.dryRun || !isConfirmed()) {
+    if (options.dryRun || !askForConfirmation()) {
       return false;
     }
     requireNoGuest(); // A guest may have started while the question was open.
@@ -230,7 +230,7 @@ final class RecoveryPart {
     };
   }
 
-  private boolean isConfirmed() throws Failure {
+  private boolean askForConfirmation() throws Failure {
     if (options.yes && options.recover) {
       return true;
     }

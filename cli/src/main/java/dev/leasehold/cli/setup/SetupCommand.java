@@ -162,7 +162,7 @@ public final class SetupCommand extends Subcommand {
         Settling.printToDo(plan.toDo(), terminal);
         return plan.exitCode((plan.isEmpty() ? ExitCode.OK : ExitCode.NO).number());
       }
-      if (!isAgreed(plan, terminal)) {
+      if (!askForConsent(plan, terminal)) {
         return ExitCode.NO.number();
       }
       plan.execute(terminal, settling::awaitJoin);
@@ -241,7 +241,7 @@ public final class SetupCommand extends Subcommand {
     if (plan.isEmpty()) {
       return ExitCode.OK.number();
     }
-    if (options.dryRun || !isAgreed(plan, terminal)) {
+    if (options.dryRun || !askForConsent(plan, terminal)) {
       return ExitCode.NO.number();
     }
     // Check again, because the user may have taken long to answer.
@@ -276,7 +276,7 @@ public final class SetupCommand extends Subcommand {
         .findFirst();
   }
 
-  private boolean isAgreed(Plan plan, Terminal terminal) throws Failure {
+  private boolean askForConsent(Plan plan, Terminal terminal) throws Failure {
     if (plan.isEmpty() || options.yes) {
       return true;
     }

@@ -53,7 +53,7 @@ final class ProblemLines {
     }
     List<ProblemText.Line> lines = ProblemText.lines(incident.problems());
     ProblemText.Line cause = lines.getFirst();
-    if (!hasRoomFor(cause)) {
+    if (!admit(cause)) {
       leftOut += lines.size() - 1;
       return;
     }
@@ -72,12 +72,12 @@ final class ProblemLines {
     }
     lines.stream()
         .skip(1)
-        .filter(this::hasRoomFor)
+        .filter(this::admit)
         .forEach(it -> text.append("\n    - ").append(sentence(it)));
     text.append('\n');
   }
 
-  private boolean hasRoomFor(ProblemText.Line line) {
+  private boolean admit(ProblemText.Line line) {
     boolean fits = all || counts.merge(line.problem().kind(), 1, Integer::sum) <= MAX_OF_A_KIND;
     leftOut += fits ? 0 : 1;
     return fits;

@@ -340,20 +340,21 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     return TimedFileAccess.call(
         () ->
             new DiskIdentities(Path.of(directory.path()))
-                .replacedBackingFile(last, last.guest().disks(), last.guest().below()),
+                .replacedBackingFile(last, last.guest().disks(), last.guest().backingImages()),
         Optional.empty());
   }
 
   /** A verdict if the guest depends on another host, for example by a local disk. */
   Optional<WhyAnswer> boundElsewhere(Optional<GuestRecord> lastRun, String thisHost) {
     return lastRun
-        .filter(last -> !last.guest().bound().isEmpty() && !last.run().host().equals(thisHost))
+        .filter(
+            last -> !last.guest().hostBinding().isEmpty() && !last.run().host().equals(thisHost))
         .map(
             last ->
                 WhyAnswer.critical(
                     Printable.line(
                         "%s has %s, which stays with host %s"
-                            .formatted(guest(), last.guest().bound(), last.run().host())),
+                            .formatted(guest(), last.guest().hostBinding(), last.run().host())),
                     "start the guest only on that host"));
   }
 

@@ -244,7 +244,7 @@ final class DeviceStore extends LeaseStore {
   }
 
   @Override
-  public boolean isReady(LeaseholdConfig config) throws LeaseFailure {
+  public boolean adoptLockspace(LeaseholdConfig config) throws LeaseFailure {
     requirePresent();
     if (layout().isEmpty()) {
       throw LeaseFailure.unavailable(DeviceStorage.unformatted(path()));
@@ -260,7 +260,7 @@ final class DeviceStore extends LeaseStore {
   /** Only checks the device, since formatting it has created the lockspace. */
   @Override
   public void createLockspace(UUID identity, LeaseholdConfig config) throws LeaseFailure {
-    boolean _ = isReady(config);
+    boolean _ = adoptLockspace(config);
   }
 
   // ---- leases ----

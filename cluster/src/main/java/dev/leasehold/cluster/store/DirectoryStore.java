@@ -157,7 +157,7 @@ final class DirectoryStore extends LeaseStore {
 
   /** Corrects owner, group and mode as libvirt's sanlock plugin does. */
   @Override
-  public boolean isReady(LeaseholdConfig config) throws LeaseFailure {
+  public boolean adoptLockspace(LeaseholdConfig config) throws LeaseFailure {
     Optional<String> absence = absence();
     if (absence.isPresent() && host.typeOf(path()) != FileType.MISSING) {
       throw LeaseFailure.unavailable(absence.get());

@@ -223,11 +223,11 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
       FirstLockspace first, LeaseholdConfig config, LongConsumer progress) throws LeaseFailure;
 
   /**
-   * Whether the lockspace exists. If it does, it gets the configured owner.
+   * Gives an existing lockspace the configured owner, and returns whether the lockspace exists.
    *
    * @throws LeaseFailure if this host cannot use the store, and cannot create a lockspace there
    */
-  public abstract boolean isReady(LeaseholdConfig config) throws LeaseFailure;
+  public abstract boolean adoptLockspace(LeaseholdConfig config) throws LeaseFailure;
 
   /** Creates the lockspace of a prepared store, unless another host is faster. */
   public abstract void createLockspace(UUID identity, LeaseholdConfig config) throws LeaseFailure;

@@ -51,9 +51,9 @@ public record AcquireTerms(HoldMode mode, Map<Term, Long> set) {
     CENSUS,
     /**
      * The owner is expected to convert the lease to shared mode. A shared acquisition waits for
-     * that, and then needs no ballot, so the lease keeps its version ({@link OfferedShare}).
+     * that, and then needs no ballot, so the lease keeps its version ({@link HandoverShare}).
      */
-    OFFERED
+    HANDOVER
   }
 
   /** Copies the map. */

@@ -98,12 +98,12 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
    * owns the lease exclusively for a moment.
    */
   private PaxosHold shared(AcquireTerms terms) throws AcquireException {
-    Optional<PaxosHold> offered =
-        terms.has(Term.OFFERED)
-            ? new OfferedShare(disks, env, pause).take(terms)
+    Optional<PaxosHold> handedOver =
+        terms.has(Term.HANDOVER)
+            ? new HandoverShare(disks, env, pause).take(terms)
             : Optional.empty();
-    if (offered.isPresent()) {
-      return offered.get();
+    if (handedOver.isPresent()) {
+      return handedOver.get();
     }
     Duration latency = env.hosts().latency();
     BackOff backOff = new BackOff(env.random(), FIRST_WAIT, latency);

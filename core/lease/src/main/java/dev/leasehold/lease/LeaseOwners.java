@@ -30,7 +30,7 @@ import java.util.stream.Stream;
  * @param sharers the hosts whose mode block says SHARED, except that owner, by ascending host id
  * @param ballot the newest ballot for a version that the leader record does not show
  * @param newestBallots for each host id that has used the lease, the version of its last ballot. A
- *     host that has taken an offered share shows only here, once it has released that share
+ *     host that has taken a handover share shows only here, once it has released that share
  */
 public record LeaseOwners(
     LeaderRecord leader,

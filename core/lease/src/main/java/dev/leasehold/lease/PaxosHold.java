@@ -26,7 +26,7 @@ public record PaxosHold(
 
   /**
    * Whether this is a share whose mark stands beside an unfinished ballot. Such a mark is written
-   * before it is known to be valid ({@link OfferedShare}), so the disk alone does not prove it.
+   * before it is known to be valid ({@link HandoverShare}), so the disk alone does not prove it.
    */
   boolean isShareWithoutBallot() {
     return mode == HoldMode.SHARED && !dblock.isUnused() && dblock.bal() == 0;

@@ -101,7 +101,7 @@ public final class PaxosLease {
   /**
    * Whether a resumed lease may be another host's too, if the previous process died before it had
    * finished the acquisition. That process checks for rivals only after its last write: for live
-   * sharers of an exclusive lease, and for later ballots beside an offered share.
+   * sharers of an exclusive lease, and for later ballots beside a handover share.
    *
    * @throws LeaseException an I/O error; the answer is then unknown
    * @throws IllegalStateException if nothing is held

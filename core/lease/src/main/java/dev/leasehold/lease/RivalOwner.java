@@ -34,7 +34,7 @@ record RivalOwner(DiskSet disks, LeaseEnvironment env, Pause pause) {
     LeaderRecord now = first;
     while (!now.isFree() && now.ownerId() != env.member().hostId()) {
       // We begin a ballot only after an owner that has given its version up. Such an owner may
-      // still be named if it has offered the lease to us (see OfferedShare).
+      // still be named if it has handed the lease over to us (see HandoverShare).
       boolean isPredecessor = Long.compareUnsigned(own.lver(), now.lver()) > 0;
       if (isPredecessor || now.hasFlag(LeaderRecord.SHORT_HOLD)) {
         return Acquisition.asFreed(now, env);

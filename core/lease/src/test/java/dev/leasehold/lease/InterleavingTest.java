@@ -97,7 +97,7 @@ class InterleavingTest {
           });
     }
 
-    /** The source of a migration: it offers its lease, and then converts back or releases it. */
+    /** The source of a migration: it shares its lease, and then converts back or releases it. */
     void source(Host host, boolean convertsBack) {
       PaxosLease lease = host.lease();
       assertThatCode(() -> lease.acquire(EXCLUSIVE, host.pause(), OwnerWait.Listener.SILENT))
@@ -239,7 +239,7 @@ class InterleavingTest {
 
   @ParameterizedTest
   @CsvSource({"true,false,3", "true,true,2", "false,false,2"})
-  void aHandOverInEveryOrder(boolean convertsBack, boolean hasFaults, int budget) {
+  void aHandoverInEveryOrder(boolean convertsBack, boolean hasFaults, int budget) {
     explore(
         (convertsBack ? "a failed hand-over" : "a hand-over and a rival")
             + (hasFaults ? ", with faults" : ""),
@@ -248,7 +248,8 @@ class InterleavingTest {
           Host source = scene.host(1);
           Host destination = scene.host(2);
           scene.source(source, convertsBack);
-          scene.contender(destination, SHARED.with(Term.OFFERED, 1).with(Term.OWNER_NO_WAIT, 1), 1);
+          scene.contender(
+              destination, SHARED.with(Term.HANDOVER, 1).with(Term.OWNER_NO_WAIT, 1), 1);
           if (!convertsBack) {
             scene.contender(scene.host(3), EXCLUSIVE, 1);
           }

@@ -44,8 +44,8 @@ public final class ServiceManager {
 
   /**
    * Gives systemd a copy of a descriptor to keep while no process of the service runs: the next
-   * process finds it under that name ({@link dev.leasehold.linux.socket.HandedOver}). Systemd drops
-   * a descriptor whose other end hangs up.
+   * process finds it under that name ({@link dev.leasehold.linux.socket.InheritedDescriptors}).
+   * Systemd drops a descriptor whose other end hangs up.
    *
    * @param name ASCII without a colon, at most 255 characters
    */

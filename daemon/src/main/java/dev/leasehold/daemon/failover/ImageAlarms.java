@@ -148,7 +148,7 @@ final class ImageAlarms {
   }
 
   private static List<String> pathsOf(DomainDisk disk, Domain domain) {
-    return Stream.concat(Stream.of(disk.path()), disk.below().stream())
+    return Stream.concat(Stream.of(disk.path()), disk.backingImages().stream())
         .filter(it -> it.startsWith("/") && !domain.media().contains(disk.path()))
         .toList();
   }

@@ -251,7 +251,7 @@ public final class FencingService implements Service, LeaseListener {
                 .orElseGet(() -> new UnresponsiveHost(host, seen.get().ownerName()));
         unresponsive.put(host.hostId(), found);
       }
-      found.isWanted(seen.get(), hosts, until);
+      found.fenceIfDue(seen.get(), hosts, until);
     }
   }
 
@@ -287,7 +287,7 @@ public final class FencingService implements Service, LeaseListener {
      *
      * @param until when its disks become free without fencing, by the boot-time clock
      */
-    void isWanted(HostView seen, List<HostView> hosts, long until) {
+    void fenceIfDue(HostView seen, List<HostView> hosts, long until) {
       long now = now();
       // Time in which this host could not renew proves nothing about the other host.
       Duration heartbeatAge =
@@ -314,7 +314,7 @@ public final class FencingService implements Service, LeaseListener {
         } else if (unfenced.isPresent()) {
           failures = FenceAttempts.MAX_FAILURES;
           failed(seen, "host " + who + " is unresponsive, but is not fenced: " + unfenced.get());
-        } else if (isSettled(seen, until)) {
+        } else if (tryToFence(seen, until)) {
           failures = 0;
         }
       } catch (IOException | LeaseException | StorageException e) {
@@ -332,7 +332,7 @@ public final class FencingService implements Service, LeaseListener {
      * Tries to fence the host, and returns false only if the command has failed. Otherwise the host
      * is fenced, is alive, or is left to another host or a later attempt.
      */
-    private boolean isSettled(HostView seen, long until)
+    private boolean tryToFence(HostView seen, long until)
         throws IOException, LeaseException, StorageException {
       try (ConfiguredCommand process =
               new ConfiguredCommand(

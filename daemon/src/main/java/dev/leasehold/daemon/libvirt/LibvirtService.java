@@ -40,7 +40,7 @@ import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.Threads;
-import dev.leasehold.linux.socket.HandedOver;
+import dev.leasehold.linux.socket.InheritedDescriptors;
 import dev.leasehold.linux.socket.RebindingListener;
 import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.ondisk.HostNames;
@@ -470,8 +470,9 @@ public final class LibvirtService implements Service {
     SocketFile file =
         new SocketFile(path, OWNER_ONLY, OptionalInt.of(uid), OptionalInt.empty(), BACKLOG);
     // Take systemd's socket by its name, or the only one if the sockets have no names.
-    HandedOver handedOver = context.kept().handedOver();
-    Optional<Integer> inherited = handedOver.take(SYSTEMD_NAME).or(handedOver::takeUnnamed);
+    InheritedDescriptors inheritedDescriptors = context.kept().inheritedDescriptors();
+    Optional<Integer> inherited =
+        inheritedDescriptors.take(SYSTEMD_NAME).or(inheritedDescriptors::takeUnnamed);
     if (inherited.isPresent()) {
       return context.inherited(inherited.get(), file);
     }

@@ -124,7 +124,7 @@ public final class SanlockService implements Service {
   }
 
   private RebindingListener listener() throws IOException {
-    Optional<Integer> inherited = context.kept().handedOver().take(SYSTEMD_NAME);
+    Optional<Integer> inherited = context.kept().inheritedDescriptors().take(SYSTEMD_NAME);
     SocketFile file =
         new SocketFile(
             context.environment().runDirectory().resolve(SOCKET),

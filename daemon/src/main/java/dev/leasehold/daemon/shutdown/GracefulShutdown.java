@@ -146,7 +146,7 @@ public final class GracefulShutdown {
             .because(why)
             .with(Field.SINCE, context.clock().wallTime());
     String told = "";
-    directory.offer().ifPresent(context.log()::warn);
+    directory.allowTakeover().ifPresent(context.log()::warn);
     while (true) {
       boolean knowsHolders = context.recovery().isDecided();
       ResourceSnapshot resources = context.manager().leases().snapshot();
@@ -239,10 +239,10 @@ public final class GracefulShutdown {
 
   /**
    * Whether a successor waits, and this daemon can make way for it. systemd is asked again at the
-   * end, because a stop or a shutdown may replace the restart while {@link #canExit} waits.
+   * end, because a stop or a shutdown may replace the restart while {@link #prepareExit} waits.
    */
   private boolean isReplaced(ServiceJob job) {
-    return hasSuccessor(job) && !isMissing() && canExit() && hasSuccessor(jobs.get().job());
+    return hasSuccessor(job) && !isMissing() && prepareExit() && hasSuccessor(jobs.get().job());
   }
 
   /** Whether a successor waits. None starts while the host shuts down. */
@@ -250,8 +250,11 @@ public final class GracefulShutdown {
     return job == ServiceJob.RESTART || (job == ServiceJob.STOP && directory.isWanted());
   }
 
-  /** Whether this process would be gone at once, so that a successor can start. */
-  private boolean canExit() {
+  /**
+   * Waits for the time to restart, and returns whether this process would be gone at once, so that
+   * a successor can start.
+   */
+  private boolean prepareExit() {
     awaitTimeToRestart();
     service.extend(TIMEOUT_EXTENSION.multipliedBy(2));
     if (context.watchdog().lacksGuard()) {

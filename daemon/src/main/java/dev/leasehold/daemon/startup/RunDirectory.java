@@ -47,7 +47,7 @@ public final class RunDirectory implements AutoCloseable {
    * A file that exists while the daemon with the lock is willing to end. Another daemon takes over
    * by writing into it.
    */
-  private static final String OFFER = "leasehold.ending";
+  private static final String ENDING = "leasehold.ending";
 
   private static final long TIMEOUT_NANOS = 10_000_000_000L;
   private static final long POLL_NANOS = 50_000_000L;
@@ -107,7 +107,7 @@ public final class RunDirectory implements AutoCloseable {
                 LinkOption.NOFOLLOW_LINKS), // the directory may still belong to another user
             PosixFilePermissions.asFileAttribute(LOCK_FILE_MODE));
     try {
-      if (!isLocked(channel, path.resolve(OFFER))) {
+      if (!acquireLock(channel, path.resolve(ENDING))) {
         if (isLockedByReader(channel)) {
           Files.delete(file); // no other user can read the new file
           channel.close();
@@ -143,11 +143,11 @@ public final class RunDirectory implements AutoCloseable {
     }
   }
 
-  /** Takes the lock, and waits for it if its holder has offered to end for another daemon. */
-  private static boolean isLocked(FileChannel channel, Path offer) throws IOException {
+  /** Takes the lock, and waits for it if its holder is willing to end for another daemon. */
+  private static boolean acquireLock(FileChannel channel, Path ending) throws IOException {
     boolean locked = tryLock(channel);
-    if (!locked && Files.isRegularFile(offer, LinkOption.NOFOLLOW_LINKS)) {
-      Files.writeString(offer, WANTED, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS);
+    if (!locked && Files.isRegularFile(ending, LinkOption.NOFOLLOW_LINKS)) {
+      Files.writeString(ending, WANTED, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS);
       long end = System.nanoTime() + TIMEOUT_NANOS;
       while (!locked && System.nanoTime() < end) {
         LockSupport.parkNanos(POLL_NANOS);
@@ -156,24 +156,25 @@ public final class RunDirectory implements AutoCloseable {
       if (!locked) {
         // The other daemon must not exit later for a successor that has given up.
         Files.writeString(
-            offer, "", StandardOpenOption.TRUNCATE_EXISTING, LinkOption.NOFOLLOW_LINKS);
+            ending, "", StandardOpenOption.TRUNCATE_EXISTING, LinkOption.NOFOLLOW_LINKS);
       }
     }
     if (locked) {
-      Files.deleteIfExists(offer);
+      Files.deleteIfExists(ending);
     }
     return locked;
   }
 
   /**
-   * Offers the directory: from now on this daemon runs only until another daemon wants it.
+   * Allows a takeover of the directory: from now on this daemon runs only until another daemon
+   * wants it.
    *
-   * @return why the offer could not be made; empty on success
+   * @return why no takeover is possible; empty on success
    */
-  public Optional<String> offer() {
+  public Optional<String> allowTakeover() {
     try {
-      if (Files.notExists(path.resolve(OFFER))) { // keeps a file that another daemon has answered
-        Files.createFile(path.resolve(OFFER));
+      if (Files.notExists(path.resolve(ENDING))) { // keeps a file that another daemon has answered
+        Files.createFile(path.resolve(ENDING));
       }
       return Optional.empty();
     } catch (IOException e) {
@@ -181,12 +182,12 @@ public final class RunDirectory implements AutoCloseable {
     }
   }
 
-  /** Whether another daemon waits for the directory, since {@link #offer}. */
+  /** Whether another daemon waits for the directory, since {@link #allowTakeover}. */
   public boolean isWanted() {
     try {
-      return Files.size(path.resolve(OFFER)) > 0;
+      return Files.size(path.resolve(ENDING)) > 0;
     } catch (IOException e) {
-      return false; // the offer's file was removed, which is no reason to exit
+      return false; // the file was removed, which is no reason to exit
     }
   }
 

@@ -6,7 +6,7 @@ import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.linux.ServiceManager;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.SocketCalls;
-import dev.leasehold.linux.socket.HandedOver;
+import dev.leasehold.linux.socket.InheritedDescriptors;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.Wdmd;
@@ -26,7 +26,10 @@ import java.util.function.Consumer;
  * daemon. Without systemd they end with the process. Thread-safe.
  */
 public record KeptSockets(
-    ServiceManager service, HandedOver handedOver, UnixSockets sockets, Consumer<String> warning)
+    ServiceManager service,
+    InheritedDescriptors inheritedDescriptors,
+    UnixSockets sockets,
+    Consumer<String> warning)
     implements Wdmd.Keeper {
   private static final String TEST = "wdmd-";
   private static final String CLIENT = "client-";
@@ -66,7 +69,7 @@ public record KeptSockets(
    */
   Optional<Kept> takeTest(String test) {
     String name = nameOf(test);
-    return handedOver.takeAll(name).stream()
+    return inheritedDescriptors.takeAll(name).stream()
         .sorted(
             Comparator.comparingLong(one -> Long.parseLong(one.name().substring(name.length()))))
         .flatMap(one -> connection(one.number()).map(c -> new Kept(one.name(), c)).stream())
@@ -80,8 +83,8 @@ public record KeptSockets(
 
   /** Closes the descriptors that nobody has taken, and has systemd drop those of watchdog tests. */
   public void closeRest() {
-    handedOver.closeRest().stream()
-        .map(HandedOver.Descriptor::name)
+    inheritedDescriptors.closeRest().stream()
+        .map(InheritedDescriptors.Descriptor::name)
         .filter(name -> name.startsWith(TEST))
         .forEach(this::stopKeeping);
   }
@@ -102,7 +105,7 @@ public record KeptSockets(
 
   /** Has systemd drop the UDP ports that were reserved for another setting than this one. */
   public void dropOtherPorts(Optional<String> listen) {
-    for (HandedOver.Descriptor port : handedOver.takeAll(PORT)) {
+    for (InheritedDescriptors.Descriptor port : inheritedDescriptors.takeAll(PORT)) {
       FileSystemCalls.close(port.number());
       if (listen.map(KeptSockets::portName).filter(port.name()::equals).isEmpty()) {
         service.stopKeeping(port.name());
@@ -131,7 +134,7 @@ public record KeptSockets(
    */
   public Map<HolderId, StreamConnection> takeClients(List<HolderSnapshot> holders) {
     Map<HolderId, StreamConnection> clients = new LinkedHashMap<>();
-    for (HandedOver.Descriptor one : handedOver.takeAll(CLIENT)) {
+    for (InheritedDescriptors.Descriptor one : inheritedDescriptors.takeAll(CLIENT)) {
       HolderId id = new HolderId(Long.parseLong(one.name().substring(CLIENT.length())));
       Optional<StreamConnection> connection = connection(one.number());
       boolean its =

@@ -41,8 +41,8 @@ public final class OutageFiles implements LeaseListener {
   public OutageFiles(KeptSockets systemd, LeaseManager manager) throws IOException {
     this.systemd = systemd;
     this.manager = manager;
-    Optional<Integer> entrance = systemd.handedOver().take(ENTRANCE);
-    Optional<Integer> exit = systemd.handedOver().take(EXIT);
+    Optional<Integer> entrance = systemd.inheritedDescriptors().take(ENTRANCE);
+    Optional<Integer> exit = systemd.inheritedDescriptors().take(EXIT);
     this.files =
         entrance.isPresent() && exit.isPresent()
             ? new KeptFiles(entrance.get(), exit.get())

@@ -61,7 +61,7 @@ class RunDirectoryTest {
   void oneThatIsToEndHandsItOver() throws Exception {
     Path run = dir.resolve("run");
     RunDirectory first = lock(run);
-    assertThat(first.offer()).isEmpty();
+    assertThat(first.allowTakeover()).isEmpty();
     assertThat(first.isWanted()).isFalse();
     try (ExecutorService pool = Executors.newVirtualThreadPerTaskExecutor()) {
       Future<RunDirectory> next = pool.submit(() -> lock(run));

@@ -88,7 +88,8 @@ final class DefinitionRecorder {
             .filter(it -> !leftovers.has(ports.settings().machine(), it))
             .filter(it -> !isNameTaken(it, snapshot.get()));
     Optional<GuestRecord> listed = known.filter(GuestRecord::isListed);
-    if (defined.isPresent() && listed.filter(it -> it.guest().unfit().isPresent()).isPresent()) {
+    if (defined.isPresent()
+        && listed.filter(it -> it.guest().unfitReason().isPresent()).isPresent()) {
       return; // Only a run or a deletion ends an objection.
     }
     Optional<StopRecorder.DefinitionVersion> version =
@@ -131,7 +132,7 @@ final class DefinitionRecorder {
       return false;
     }
     Optional<String> bound =
-        describe(Optional.empty(), defined, me).map(it -> it.record().guest().bound());
+        describe(Optional.empty(), defined, me).map(it -> it.record().guest().hostBinding());
     if (bound.filter(it -> !it.isEmpty()).isPresent()) {
       objectTo(other, "host %s defines it too, with %s".formatted(here, bound.get()));
       return false;

@@ -96,7 +96,9 @@ record Examiner(Ports ports, GuestLedger ledger) {
             store.policy(ports.settings().machine()));
     LeaseEvidence leases = LeaseEvidence.read(record, hosts, ports.cluster());
     boolean mayHaveMigrated =
-        !leases.coversAll(record) && !record.tried() && record.run().end() != End.ON_PURPOSE;
+        !leases.coversAll(record)
+            && !record.hasRestartAttempt()
+            && record.run().end() != End.ON_PURPOSE;
     boolean isTakenInHand = leases.liveSuccessors().isEmpty() && isTakenInHand(record);
     Optional<GuestRecord> arrived = mayHaveMigrated ? arrived(record, hosts) : Optional.empty();
     return new Examination(

@@ -240,7 +240,7 @@ final class GuestController {
 
   /** Whether the guest had HA when this daemon last wrote its record; empty if it has not. */
   Optional<Boolean> wasWanted() {
-    return runs.written().map(it -> it.guest().wanted());
+    return runs.written().map(it -> it.guest().wantsRestart());
   }
 
   /** Whether the guest's process has ended here, and its record does not say so yet. */
@@ -316,7 +316,7 @@ final class GuestController {
     markDirty();
     Optional<GuestProcess> complete = now.filter(it -> !it.isStarting() && !it.isArriving());
     if (complete.isPresent()) {
-      ports.definitions().hasStarted(uuid);
+      ports.definitions().noteStart(uuid);
       ledger.change(it -> it.started(complete.get().id()));
       int pid = complete.get().guest().pid();
       if (!inProgress.isStart()
@@ -348,9 +348,9 @@ final class GuestController {
    * Notes on this host's disk that a process has exited. The cause is noted too if this daemon
    * knows it, and otherwise stays open until libvirt has answered.
    */
-  void hasExited(LocalProcesses.Exit exit, List<StoreLoss> losses) {
+  void noteExit(LocalProcesses.Exit exit, List<StoreLoss> losses) {
     Guest guest = exit.last().guest();
-    runs.hasExited(guest.pid());
+    runs.forgetProcess(guest.pid());
     images = "";
     boolean hasNoRecord =
         record().isEmpty() && cluster.snapshot().filter(it -> !it.keys().isEmpty()).isPresent();
@@ -407,7 +407,7 @@ final class GuestController {
   /**
    * Notes that the guest's process is stopped, because an outage of its store has lasted too long.
    */
-  void isStoppedByOutage(Map<Integer, List<RecordedLease>> heldByPid, Member member) {
+  void noteStopByOutage(Map<Integer, List<RecordedLease>> heldByPid, Member member) {
     Optional<GuestProcess> stopped =
         observed
             .process()
@@ -682,7 +682,7 @@ final class GuestController {
               try {
                 execute(view, next, running);
               } catch (IOException | RuntimeException e) {
-                hasFailed(e);
+                pauseAfterFailure(e);
               } finally {
                 inProgress = Action.NONE;
                 // A routine comparison that has changed nothing need not wake the scheduler.
@@ -694,7 +694,7 @@ final class GuestController {
   }
 
   /** Pauses after a failed decision or action. A fault of the storage is reported elsewhere. */
-  void hasFailed(Exception e) {
+  void pauseAfterFailure(Exception e) {
     boolean isBug = !(e instanceof IOException);
     pausedUntil = ports.nanos() + (isBug ? AFTER_BUG : RETRY_DELAY).toNanos();
     comparisons.dueAt(pausedUntil);
@@ -825,7 +825,7 @@ final class GuestController {
     } catch (IOException e) {
       failure = Optional.of(String.valueOf(e.getMessage()));
     } catch (RuntimeException e) {
-      hasFailed(e);
+      pauseAfterFailure(e);
       failure = Optional.of(Reason.of(e));
     }
     GuestView.Attempts before = view.progress().attempts();

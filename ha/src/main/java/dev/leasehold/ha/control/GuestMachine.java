@@ -142,7 +142,11 @@ final class GuestMachine {
     Optional<GuestRecord> restartable =
         process
             .written()
-            .filter(it -> it.guest().wanted() && it.isConsistent() && it.guest().unfit().isEmpty());
+            .filter(
+                it ->
+                    it.guest().wantsRestart()
+                        && it.isConsistent()
+                        && it.guest().unfitReason().isEmpty());
     return restartable.isPresent()
         && !process.hasLeases()
         && !process.isSuspended()
@@ -210,7 +214,7 @@ final class GuestMachine {
     if (hasUnrecordedEnd(record)) {
       return justEnded(record, liveness);
     }
-    if (isHandOverUnrecorded(record, liveness)) {
+    if (isColdMoveUnrecorded(record, liveness)) {
       return unchanged().withAction(Action.RECORD_HAND_OVER);
     }
     End end = record.run().end();
@@ -280,10 +284,10 @@ final class GuestMachine {
    * Whether the guest's host has died in a cold move, before it had recorded the guest's end. The
    * guest may not have shut down, so its end needs the same proof as in any other failover.
    */
-  private boolean isHandOverUnrecorded(GuestRecord record, Liveness liveness) {
+  private boolean isColdMoveUnrecorded(GuestRecord record, Liveness liveness) {
     return record.run().end() == End.NONE
         && liveness.isGone()
-        && !record.tried()
+        && !record.hasRestartAttempt()
         && (record.run().watchdog()
             || liveness == Liveness.FENCED
             || liveness == Liveness.LEFT
@@ -303,7 +307,7 @@ final class GuestMachine {
     if (!record.run().paused()) {
       return Decision.of(RUNNING, PLAIN);
     }
-    return Decision.of(PAUSED, hasHa(record) && !record.guest().wanted() ? SUSPENDED : PLAIN);
+    return Decision.of(PAUSED, hasHa(record) && !record.guest().wantsRestart() ? SUSPENDED : PLAIN);
   }
 
   /** The guest's host has stopped renewing its lease, and still holds it. */

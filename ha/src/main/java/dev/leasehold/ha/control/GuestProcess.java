@@ -67,7 +67,7 @@ public interface GuestProcess {
   List<String> disks();
 
   /** Returns the backing files of the {@link #disks}. */
-  List<String> below();
+  List<String> backingImages();
 
   /** Returns the hardware that the process has. */
   Hardware hardware();

@@ -314,7 +314,8 @@ public final class GuestScheduler {
       try {
         guest.step(host, snapshot, definitions, queue);
       } catch (RuntimeException e) {
-        guest.hasFailed(e); // A fault in the record of one guest must not hold up the other guests.
+        guest.pauseAfterFailure(
+            e); // A fault in the record of one guest must not hold up the other guests.
       }
     }
     isAnyWaiting =
@@ -339,7 +340,7 @@ public final class GuestScheduler {
   private synchronized void observeProcesses() {
     LocalProcesses.Poll poll = ports.processes().poll();
     List<StoreLoss> losses = ports.daemon().losses();
-    poll.exits().forEach(exit -> controllerOf(exit.last().guest().uuid()).hasExited(exit, losses));
+    poll.exits().forEach(exit -> controllerOf(exit.last().guest().uuid()).noteExit(exit, losses));
     long now = ports.nanos();
     if (!poll.running().equals(processes)) {
       processes = poll.running();
@@ -476,7 +477,7 @@ public final class GuestScheduler {
     member.ifPresent(
         me ->
             reportInNextRound(
-                () -> controllers.values().forEach(it -> it.isStoppedByOutage(held, me))));
+                () -> controllers.values().forEach(it -> it.noteStopByOutage(held, me))));
   }
 
   private void reportInNextRound(Runnable report) {

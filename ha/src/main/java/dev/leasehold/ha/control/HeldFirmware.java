@@ -107,6 +107,6 @@ final class HeldFirmware {
     return version.isOf(machine, held.get().run())
         ? !version.isFinal()
         : record.isOf(machine, held.get().run())
-            && (record.run().isArrival() || !version.since().isAfter(record.run().noted()));
+            && (record.run().isArrival() || !version.since().isAfter(record.run().disksSince()));
   }
 }

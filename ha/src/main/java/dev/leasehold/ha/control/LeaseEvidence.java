@@ -36,7 +36,7 @@ import java.util.stream.Stream;
  * such as a crash or a failed restart, a person may have stopped the guest.
  *
  * <p>In a migration the recorded run shares its leases, which counts as having them. The share of
- * the destination does not raise the version, so any other host's ballot after that offer means
+ * the destination does not raise the version, so any other host's ballot after that handover means
  * that the guest may have run there. A <i>successor</i> is another host that has got a lease after
  * the recorded run and still has it, unless its note names another holder than this guest.
  *
@@ -117,7 +117,7 @@ public record LeaseEvidence(
      */
     private boolean mayBeHandedOver(GuestRecord record, RecordedLease lease) {
       Member source = record.run().member();
-      return !record.tried()
+      return !record.hasRestartAttempt()
           && state.leader().lver() == lease.lver()
           && (state.leader().free() || state.sharers().contains(source))
           && state.wasAskedForAfter(lease.lver(), source);
@@ -145,7 +145,7 @@ public record LeaseEvidence(
   private static Reading read(
       GuestRecord record, RecordedLease lease, WithBallot state, StoreWatch store)
       throws IOException {
-    if (state.newest().lver() <= lease.lver() && !record.tried()) {
+    if (state.newest().lver() <= lease.lver() && !record.hasRestartAttempt()) {
       return new Reading(state, List.of(), LaterUse.UNKNOWN);
     }
     List<HolderNote> notes = store.notes(lease.name());
@@ -182,14 +182,14 @@ public record LeaseEvidence(
     }
     if (!record.run().id().isWriter(record.run().host(), writer.get())) {
       // A restart that fails at the last moment has made itself the last writer, too.
-      return !record.tried() && writer.get().since().isAfter(record.run().noted())
+      return !record.hasRestartAttempt() && writer.get().since().isAfter(record.run().disksSince())
           ? LaterUse.GUEST_HAS_RUN
           : LaterUse.UNKNOWN;
     }
     // A start replaces the note of an earlier writer. Only a person may decide that.
-    long latestOwn = record.tried() ? lease.lver() + 1 : Long.MAX_VALUE;
+    long latestOwn = record.hasRestartAttempt() ? lease.lver() + 1 : Long.MAX_VALUE;
     // sanlock's daemon writes no notes, so at least the newest version must have one. The note
-    // of an offered share names a version that another host can still get.
+    // of a handover share names a version that another host can still get.
     return notes.stream().anyMatch(it -> it.lver() == newest.lver() && isOf(newest.owner(), it))
             && own.filter(it -> it.lver() <= latestOwn).isPresent()
         ? LaterUse.HARMLESS
@@ -204,7 +204,7 @@ public record LeaseEvidence(
     boolean isArrival = record.run().isArrival();
     // The destination of a migration may have died when it had got only some of its leases.
     boolean isExplained =
-        record.tried()
+        record.hasRestartAttempt()
             || (end.isUnintended() && end != End.UNKNOWN)
             || end == End.STORE_LOST
             || (isArrival
@@ -244,7 +244,7 @@ public record LeaseEvidence(
       // stands for the recorded run only if the lease also has the recorded owner.
       boolean isRecordedVersion =
           newest.lver() == lease.lver()
-              && (record.tried() || isArrival || newest.owner().equals(recorded));
+              && (record.hasRestartAttempt() || isArrival || newest.owner().equals(recorded));
       boolean isNext = newest.lver() == lease.lver() + 1;
       boolean isStarters = isNext && record.starter().equals(Optional.of(newest.owner()));
       // The write of a ballot can land after its host has recorded that the restart failed.
@@ -266,7 +266,9 @@ public record LeaseEvidence(
       // Another host's ballot can complete the acquisition of a start that has failed here. Then
       // nobody has the lease, and only this host can acquire it.
       boolean isLeftToThisHost =
-          (isUntouched ? record.tried() : use == LaterUse.UNKNOWN && newest.lver() > lease.lver())
+          (isUntouched
+                  ? record.hasRestartAttempt()
+                  : use == LaterUse.UNKNOWN && newest.lver() > lease.lver())
               && hosts.me().equals(newest.owner());
       inUse |= mayBeHeld && state.ballot().isEmpty() && !isLeftToThisHost;
       inUse |= state.sharers().stream().anyMatch(host -> !hosts.liveness(host).isGone());

@@ -113,7 +113,7 @@ final class LeftoverRemoval {
           .log(System.Logger.Level.INFO, moved + ", so its definition here was put aside");
       return true;
     } catch (IOException e) {
-      hasFailed(moved + ", but its definition stays here: " + Reason.of(e));
+      pauseAfterFailure(moved + ", but its definition stays here: " + Reason.of(e));
       return false;
     } finally {
       synchronized (this) {
@@ -122,7 +122,7 @@ final class LeftoverRemoval {
     }
   }
 
-  private synchronized void hasFailed(String message) {
+  private synchronized void pauseAfterFailure(String message) {
     notBefore = ports.nanos() + RETRY_DELAY.toNanos();
     if (!failure.equals(Optional.of(message))) {
       failure = Optional.of(message);

@@ -116,5 +116,5 @@ public interface LocalDefinitions {
   }
 
   /** Notes that a guest runs, so that a recovery no longer holds its autostart back. */
-  default void hasStarted(UUID guest) {}
+  default void noteStart(UUID guest) {}
 }

@@ -185,7 +185,7 @@ final class OverrideCheck {
    * made sure of that.
    */
   private boolean isKnownToHaveEnded() {
-    return record.tried()
+    return record.hasRestartAttempt()
         || record.run().end().isUnintended()
         || record.run().end() == End.MIGRATED
         || hasOutlivedRun();

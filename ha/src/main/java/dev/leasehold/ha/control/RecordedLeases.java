@@ -40,7 +40,7 @@ public final class RecordedLeases {
   static boolean mayStillRun(GuestRecord guest, Liveness liveness) {
     return guest.run().end() == End.NONE
         && !guest.run().watchdog()
-        && !guest.tried()
+        && !guest.hasRestartAttempt()
         && (liveness == Liveness.DEAD || liveness == Liveness.REPLACED);
   }
 
@@ -52,7 +52,7 @@ public final class RecordedLeases {
   static boolean mayHold(GuestRecord guest, String name, Optional<MembershipView> hosts) {
     End end = guest.run().end();
     return (end == End.NONE || end == End.STORE_LOST)
-        && !guest.tried()
+        && !guest.hasRestartAttempt()
         && guest.leases().stream().anyMatch(lease -> lease.name().equals(name))
         && hosts.filter(it -> liveness(guest, it).isGone()).isEmpty();
   }

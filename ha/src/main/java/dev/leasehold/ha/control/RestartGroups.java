@@ -105,7 +105,7 @@ final class RestartGroups {
    */
   private static boolean runs(GuestRecord guest, ClusterSnapshot cluster) {
     return guest.run().end() == End.NONE
-        && !guest.tried()
+        && !guest.hasRestartAttempt()
         && cluster.hosts().liveness(guest.run().member()) == Liveness.ALIVE;
   }
 
@@ -131,7 +131,7 @@ final class RestartGroups {
     Duration age =
         record
             .filter(it -> it.run().id().matches(run))
-            .map(it -> Duration.between(it.run().noted(), now))
+            .map(it -> Duration.between(it.run().disksSince(), now))
             .filter(Duration::isPositive)
             .orElse(Duration.ZERO);
     return ports.settings().restarts().groupWait().minus(age);

@@ -201,8 +201,8 @@ final class RestartRules {
    */
   static Decision afterStop(GuestView view, GuestRecord record, Decision stopped) {
     boolean mayBeLost =
-        record.guest().wanted()
-            && !record.tried()
+        record.guest().wantsRestart()
+            && !record.hasRestartAttempt()
             && view.hosts().isPresent()
             && view.process().isEmpty()
             && view.note().autostart().isEmpty();
@@ -435,7 +435,7 @@ final class RestartRules {
 
   /** Returns the destination of a cold move, until that host has died, failed or had its time. */
   private Optional<String> destination() {
-    boolean hasFailed = record.tried() && record.starter().isEmpty();
+    boolean hasFailed = record.hasRestartAttempt() && record.starter().isEmpty();
     return record
         .destination()
         .filter(_ -> record.run().end() == End.DRAINED && !hasFailed)
@@ -455,7 +455,10 @@ final class RestartRules {
   private boolean isLeftToItsHost() {
     Liveness liveness = liveness();
     End end = record.run().end();
-    if (isSameHost() || record.tried() || liveness == Liveness.FENCED || end.isMaintenance()) {
+    if (isSameHost()
+        || record.hasRestartAttempt()
+        || liveness == Liveness.FENCED
+        || end.isMaintenance()) {
       return false;
     }
     Duration later = Duration.ofSeconds((long) record.run().fireTimeout() - host.fireTimeout());
@@ -522,7 +525,7 @@ final class RestartRules {
             || liveness() == Liveness.FENCED
             || liveness() == Liveness.LEFT
             || record.isUnderHostId(host.settings().machine(), hosts().me())
-            || record.tried();
+            || record.hasRestartAttempt();
     Veto.Loss loss =
         new Veto.Loss(paused.isPresent(), isSameHost(), found.leases().coversAll(record), hasEnded);
     return Veto.of(record, loss, host.now())
@@ -534,12 +537,12 @@ final class RestartRules {
     List<CountedRestart> recent = record.recentRestarts(host.now());
     return switch (veto) {
       case PAUSED -> blocked(FAILOVER_PAUSED, pausedUntil.orElseThrow());
-      case UNFIT -> blocked(RECORD_UNFIT, record.guest().unfit().orElseThrow().message());
+      case UNFIT -> blocked(RECORD_UNFIT, record.guest().unfitReason().orElseThrow().message());
       case DISKS_CHANGING ->
           blocked(
               DISKS_CHANGING,
               String.join(", ", record.leases().stream().map(RecordedLease::disk).toList()));
-      case BOUND -> blocked(BOUND, record.guest().bound(), record.run().host());
+      case BOUND -> blocked(BOUND, record.guest().hostBinding(), record.run().host());
       case NOT_FENCED -> notFenced();
       case TOO_OFTEN -> blocked(TOO_OFTEN, recent.size(), recent.getFirst().at().plusSeconds(3600));
     };

@@ -148,7 +148,7 @@ final class RunRecorder {
   }
 
   /** Forgets what was known of a process that has exited. */
-  void hasExited(int pid) {
+  void forgetProcess(int pid) {
     if (wasStartCheckedHere(pid)) {
       checkedStart = Optional.empty();
     }
@@ -213,7 +213,7 @@ final class RunRecorder {
             Optional<GuestRecord> stored = ledger.read();
             Optional<GuestProcess> process = ports.processes().find(guest);
             Optional<Member> me = ports.cluster().member();
-            if (process.isEmpty() || me.isEmpty() || isCopy(guest, process.get(), stored)) {
+            if (process.isEmpty() || me.isEmpty() || detectCopy(guest, process.get(), stored)) {
               return stored;
             }
             Update update = new Update(guest, process.get(), me.get(), stored, newDisk);
@@ -227,11 +227,11 @@ final class RunRecorder {
   }
 
   /**
-   * Whether a process is another guest with the UUID of the recorded one, such as a copy that was
-   * restored from a backup. It has none of the recorded images, and either has another name or runs
-   * beside the recorded run. A copy gets no record, and is reported once.
+   * Notes and returns whether a process is another guest with the UUID of the recorded one, such as
+   * a copy that was restored from a backup. It has none of the recorded images, and either has
+   * another name or runs beside the recorded run. A copy gets no record, and is reported once.
    */
-  boolean isCopy(Guest guest, GuestProcess process, Optional<GuestRecord> stored)
+  boolean detectCopy(Guest guest, GuestProcess process, Optional<GuestRecord> stored)
       throws IOException {
     Optional<GuestRecord> original =
         stored.filter(
@@ -264,9 +264,9 @@ final class RunRecorder {
     boolean isRelated =
         known.disks().isEmpty()
             || process.copiesStorage()
-            || Stream.of(known.disks(), known.below(), known.former())
+            || Stream.of(known.disks(), known.backingImages(), known.formerDisks())
                 .anyMatch(it -> !Collections.disjoint(it, process.disks()))
-            || !Collections.disjoint(known.disks(), process.below());
+            || !Collections.disjoint(known.disks(), process.backingImages());
     if (isRelated || !process.guest().name().equals(known.name())) {
       return !isRelated;
     }
@@ -387,7 +387,9 @@ final class RunRecorder {
      */
     private boolean isSurelyLost(GuestRecord record) {
       return record.wantsFailover()
-          && (record.run().watchdog() || record.run().end().isUnintended() || record.tried());
+          && (record.run().watchdog()
+              || record.run().end().isUnintended()
+              || record.hasRestartAttempt());
     }
 
     private Optional<GuestRecord> withSameDisks() {
@@ -411,7 +413,7 @@ final class RunRecorder {
       // from a restart that libvirt carries out late.
       boolean isRestart =
           (ledger.note().restart().isPresent() && process.isStarting() && !process.migrates())
-              || before.get().tried();
+              || before.get().hasRestartAttempt();
       return cluster.homeAfter(before.get(), isRestart);
     }
 
@@ -445,7 +447,7 @@ final class RunRecorder {
               ports.daemon().fireTimeout(),
               process.id(),
               runOnThisMachine().map(Run::since).orElse(now),
-              withSameDisks().map(it -> it.run().noted()).orElse(now),
+              withSameDisks().map(it -> it.run().disksSince()).orElse(now),
               process.isPaused(),
               End.NONE,
               haltOf(guest));
@@ -617,7 +619,8 @@ final class RunRecorder {
           .read()
           .map(
               it ->
-                  it.isOf(ports.settings().machine(), ports.processes().idOf(guest)) || it.tried())
+                  it.isOf(ports.settings().machine(), ports.processes().idOf(guest))
+                      || it.hasRestartAttempt())
           .orElse(true)) {
         store.remove(guest.uuid());
       }

@@ -114,7 +114,7 @@ final class SnapshotReturn {
     GuestRecord.Traits guest = kept.get().record().guest();
     // The new digest makes the recorder of a running guest read libvirt's list again.
     GuestRecord.Traits next =
-        guest.packed(guest.wanted(), Optional.empty(), Optional.empty(), archive.digest());
+        guest.packed(guest.wantsRestart(), Optional.empty(), Optional.empty(), archive.digest());
     if (!ledger.amend(kept.get().record(), kept.get().record().with(next), archive)) {
       return false;
     }

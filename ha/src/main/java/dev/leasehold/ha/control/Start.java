@@ -121,13 +121,13 @@ final class Start extends Operation {
           "a move would cancel its failover; see: leasehold why " + ShellWord.of(name()));
     }
     if (record.run().end() != End.ON_PURPOSE
-        && (record.guest().unfit().isPresent() || !record.isConsistent())) {
+        && (record.guest().unfitReason().isPresent() || !record.isConsistent())) {
       return Optional.of(StartAdvice.afterEnd(record));
     }
-    if (!record.hasRun() && record.guest().unfit().isPresent()) {
+    if (!record.hasRun() && record.guest().unfitReason().isPresent()) {
       return record
           .guest()
-          .unfit()
+          .unfitReason()
           .map(it -> it.message() + "; start it with virsh on the right host");
     }
     return starts() ? obstacleOfHost(record, snapshot) : Optional.empty();
@@ -226,7 +226,7 @@ final class Start extends Operation {
     return !isHere(record)
         && record.run().end() != End.ON_PURPOSE
         && record.run().end() != End.MIGRATED
-        && record.guest().bound().isEmpty()
+        && record.guest().hostBinding().isEmpty()
         && !record.leases().isEmpty()
         && leases.coversAll(record)
         && record

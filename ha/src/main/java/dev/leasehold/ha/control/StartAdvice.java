@@ -43,15 +43,15 @@ public final class StartAdvice {
   static String afterEnd(GuestRecord record) {
     GuestRecord.Traits guest = record.guest();
     String name = ShellWord.of(guest.name());
-    if (guest.unfit().isPresent()) {
-      return guest.unfit().get().message() + ", so " + CHOOSE_IMAGES;
+    if (guest.unfitReason().isPresent()) {
+      return guest.unfitReason().get().message() + ", so " + CHOOSE_IMAGES;
     }
     if (!record.isConsistent() && !record.leases().isEmpty()) {
       return "its disks were changing, so " + CHOOSE_IMAGES;
     }
-    if (!guest.bound().isEmpty()) {
+    if (!guest.hostBinding().isEmpty()) {
       return "it has %s, so start it only on host %s: virsh start %s"
-          .formatted(guest.bound(), record.run().host(), name);
+          .formatted(guest.hostBinding(), record.run().host(), name);
     }
     return record.isListed() && guest.definition().presence() == Definition.Presence.DEFINED
         ? onAnyHost(guest.name())

@@ -207,7 +207,7 @@ public final class StartGate {
       // A guest of the same name is compared first, because its definition may just be outdated.
       isCopy =
           last.filter(it -> !it.guest().name().equals(guest.name())).isPresent()
-              && runs.isCopy(guest, process, last);
+              && runs.detectCopy(guest, process, last);
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
           "the last definition of guest %s cannot be read in %s: %s; check the storage"
@@ -324,8 +324,8 @@ public final class StartGate {
       } catch (IOException e) {
         throw LeaseFailure.unavailable(
             ("guest %s does not get its newest UEFI variables or TPM state: %s; fix that. To"
-                 + " discard that state, and start it with what this host has, which may be older"
-                 + " or empty, first run: leasehold guests %s --firmware local")
+                    + " discard that state, and start it with what this host has, which may be older"
+                    + " or empty, first run: leasehold guests %s --firmware local")
                 .formatted(guest.name(), Reason.of(e), ShellWord.of(guest.name())));
       }
     }
@@ -353,7 +353,7 @@ public final class StartGate {
       Examination.RecordFile file = ledger.fileOf(stored.map(RecordWithArchive::record));
       Optional<RecordWithArchive> kept = stored.filter(it -> it.record().hasRun());
       Optional<GuestRecord> record = kept.map(RecordWithArchive::record);
-      if (file == Examination.RecordFile.LOCKED || runs.isCopy(guest, process, record)) {
+      if (file == Examination.RecordFile.LOCKED || runs.detectCopy(guest, process, record)) {
         return;
       }
       FirmwareFiles files = process.firmware(kept);

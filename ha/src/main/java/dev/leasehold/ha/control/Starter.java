@@ -120,7 +120,7 @@ final class Starter {
       return run.end() == End.CRASHED;
     }
     boolean hasStayedUp =
-        ports.booted().isBefore(run.noted()) || cluster.lastHeartbeat(lost).isPresent();
+        ports.booted().isBefore(run.disksSince()) || cluster.lastHeartbeat(lost).isPresent();
     if (!run.machine().equals(ports.settings().machine())) {
       // A guest that kills one host after the other can have them all down at the same time.
       boolean isSuspect = !lost.recentRestarts(ports.clock().wallTime()).isEmpty();
@@ -137,11 +137,11 @@ final class Starter {
 
   /** Whether the cluster had other hosts during a run, and none of them has been up ever since. */
   private boolean wereOthersDownToo(GuestRecord.Run run, MembershipView hosts) {
-    Duration sinceStart = Duration.between(run.noted(), ports.clock().wallTime());
+    Duration sinceStart = Duration.between(run.disksSince(), ports.clock().wallTime());
     List<Offer> others =
         cluster.last().stream()
             .flatMap(it -> it.facts().offers().stream())
-            .filter(it -> !it.machine().equals(run.machine()) && it.isFresh(run.noted()))
+            .filter(it -> !it.machine().equals(run.machine()) && it.isFresh(run.disksSince()))
             .toList();
     return !others.isEmpty()
         && others.stream()
@@ -271,7 +271,7 @@ final class Starter {
                       .read()
                       .filter(
                           now ->
-                              !now.tried()
+                              !now.hasRestartAttempt()
                                   && !now.isForgotten()
                                   && begun.starter().equals(Optional.of(now.run().member())))
                       .filter(now -> RecordedLeases.follow(begun, now.leases()));

@@ -294,11 +294,11 @@ final class StopRecorder {
     if (end == End.ON_PURPOSE || end == End.UNKNOWN) {
       // The record of a move that was given up may still name its destination. Only after a boot
       // does this host not know better.
-      boolean isHandedOver =
+      boolean isColdMove =
           record.destination().isPresent()
               && (ledger.departure(record.run().id()).isPresent()
                   || !ports.cluster().member().equals(Optional.of(record.run().member())));
-      return afterPivot(record, runs, ports).ended(isHandedOver ? End.DRAINED : end);
+      return afterPivot(record, runs, ports).ended(isColdMove ? End.DRAINED : end);
     }
     // While the lease store was unavailable, the guest may have stopped using a recorded disk.
     boolean isStale = ending.disks().filter(it -> !it.equals(record.guest().disks())).isPresent();
@@ -312,7 +312,7 @@ final class StopRecorder {
   static GuestRecord afterPivot(GuestRecord record, RunRecorder runs, Ports ports) {
     boolean hasJustEnded =
         record.run().end() == End.NONE && runs.written().filter(record::isSameRun).isPresent();
-    return hasJustEnded && (record.guest().unfit().isPresent() || !record.isConsistent())
+    return hasJustEnded && (record.guest().unfitReason().isPresent() || !record.isConsistent())
         ? ports.definitions().afterPivot(record)
         : record;
   }
@@ -323,7 +323,7 @@ final class StopRecorder {
     String start = StartAdvice.afterEnd(record);
     if (cause == GuestNote.Cause.CRASHED) {
       String outcome =
-          record.guest().wanted()
+          record.guest().wantsRestart()
               ? "it has HA, and is restarted"
               : "it is not restarted, because it has no HA or was suspended; " + start;
       ports
@@ -347,9 +347,9 @@ final class StopRecorder {
    * withdrawn the record.
    */
   private GuestRecord afterFailedRestart(GuestRecord record) throws IOException {
-    if (!record.tried()
+    if (!record.hasRestartAttempt()
         || record.firmware().filter(it -> record.isOf(it.machine(), it.run())).isEmpty()
-        || record.guest().unfit().isPresent()
+        || record.guest().unfitReason().isPresent()
         || hasOwnFirmware(record)
         || FirmwareRules.mayHaveMovedOn(record)
         || !isOver(record)) {
@@ -519,7 +519,7 @@ final class StopRecorder {
     }
     boolean counts =
         (record.run().end() == End.ON_PURPOSE || record.isConsistent())
-            && guest.unfit().isEmpty()
+            && guest.unfitReason().isEmpty()
             && !guest.definition().isOlder(defined.get());
     Optional<RecordWithArchive> edited =
         counts ? ports.definitions().withDefinition(kept, defined.get()) : Optional.empty();

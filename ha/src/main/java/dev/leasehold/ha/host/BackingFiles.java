@@ -125,7 +125,8 @@ public final class BackingFiles {
     List<DomainXml> trusted = Stream.concat(persistent.stream(), recorded.stream()).toList();
     List<DomainDisk> doubted =
         disksOf(starting)
-            .filter(it -> isDoubted.test(it.path()) || it.below().stream().anyMatch(isDoubted))
+            .filter(
+                it -> isDoubted.test(it.path()) || it.backingImages().stream().anyMatch(isDoubted))
             .toList();
     if (doubted.isEmpty()) {
       return Optional.empty();
@@ -133,7 +134,7 @@ public final class BackingFiles {
     Set<String> known =
         trusted.stream()
             .flatMap(BackingFiles::disksOf)
-            .flatMap(disk -> Stream.concat(Stream.of(disk.path()), disk.below().stream()))
+            .flatMap(disk -> Stream.concat(Stream.of(disk.path()), disk.backingImages().stream()))
             .collect(Collectors.toSet());
     Set<String> indirect = starting.indirectBackingImages(ConfigFiles.RUNNING_GUESTS);
     trusted.forEach(it -> indirect.removeAll(it.indirectBackingImages(ConfigFiles.RUNNING_GUESTS)));
@@ -146,7 +147,7 @@ public final class BackingFiles {
         doubted.stream()
             .flatMap(
                 disk ->
-                    disk.below().stream()
+                    disk.backingImages().stream()
                         .filter(it -> !NetworkDisks.is(it) && !known.contains(it))
                         .filter(
                             it ->
@@ -304,7 +305,8 @@ public final class BackingFiles {
 
   private static Stream<String> imagesAbove(String image, DomainDisk disk) {
     return Stream.concat(
-        Stream.of(disk.path()), disk.below().subList(0, disk.below().lastIndexOf(image)).stream());
+        Stream.of(disk.path()),
+        disk.backingImages().subList(0, disk.backingImages().lastIndexOf(image)).stream());
   }
 
   private static Stream<DomainDisk> disksOf(DomainXml definition) {

@@ -241,7 +241,7 @@ public final class DefinitionFiles implements LocalDefinitions {
   }
 
   @Override
-  public void hasStarted(UUID guest) {
+  public void noteStart(UUID guest) {
     try {
       held.release(guest);
     } catch (IOException e) {

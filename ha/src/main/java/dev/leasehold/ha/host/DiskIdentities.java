@@ -131,7 +131,7 @@ public final class DiskIdentities {
                         ? find(had.path()).filter(had::isOnSameStorage).orElse(had)
                         : had)
             .toList();
-    return record.with(guest.examined(guest.memory(), accepted, guest.bound()));
+    return record.with(guest.examined(guest.memory(), accepted, guest.hostBinding()));
   }
 
   /**
@@ -168,7 +168,7 @@ public final class DiskIdentities {
                     had.get().description(),
                     record.run().host(),
                     here.get().description().replaceFirst("^a ", "another "),
-                    domain.disks().stream().anyMatch(it -> it.below().contains(path))
+                    domain.disks().stream().anyMatch(it -> it.backingImages().contains(path))
                         ? "Do not start the guest until this file is the original or an exact copy,"
                             + " because any other content destroys its disk"
                         : "A start on this one discards all that the guest has written only to the"

@@ -34,13 +34,17 @@ public record DiskSuccession(GuestRecord record) {
    */
   GuestRecord afterPivotTo(Domain defined) {
     List<String> coming = pendingDisks();
-    if (record.guest().unfit().isEmpty()
-        && record.guest().below().containsAll(coming)
+    if (record.guest().unfitReason().isEmpty()
+        && record.guest().backingImages().containsAll(coming)
         && GuestDisks.exclusive(defined).containsAll(record.guest().disks())) {
       return record.withoutLeasesOf(coming);
     }
     boolean hasPivoted =
-        record.guest().unfit().filter(it -> it.kind() == UnfitReason.Kind.BLOCK_JOB).isPresent()
+        record
+                .guest()
+                .unfitReason()
+                .filter(it -> it.kind() == UnfitReason.Kind.BLOCK_JOB)
+                .isPresent()
             && !coming.isEmpty()
             && GuestDisks.exclusive(defined).containsAll(coming);
     return hasPivoted ? record.with(record.guest().withUnfit(Optional.empty())) : record;
@@ -94,7 +98,8 @@ public record DiskSuccession(GuestRecord record) {
     // A definition that names a snapshot's new overlay is current, unless a block job
     // may be unfinished.
     if (!coming.isEmpty()
-        && (!record.guest().unfit().isEmpty() || disks.stream().noneMatch(coming::contains))) {
+        && (!record.guest().unfitReason().isEmpty()
+            || disks.stream().noneMatch(coming::contains))) {
       return Optional.of(changeOfDisks(name, coming));
     }
     List<String> newer =
@@ -103,7 +108,8 @@ public record DiskSuccession(GuestRecord record) {
                 GuestDisks.belowExclusive(domain),
                 written)
             .stream()
-            .filter(disk -> record.guest().unleased().contains(disk) || DomainDisk.mayExist(disk))
+            .filter(
+                disk -> record.guest().unleasedDisks().contains(disk) || DomainDisk.mayExist(disk))
             .toList();
     return newer.isEmpty()
         ? Optional.empty()
@@ -121,7 +127,7 @@ public record DiskSuccession(GuestRecord record) {
   /** The disks that a definition alone writes to, under the names that the record has for them. */
   private Stream<String> namesInRecord(Domain domain) {
     List<String> unleased =
-        record.guest().unleased().isEmpty() ? List.of() : domain.unidentifiedDisks();
+        record.guest().unleasedDisks().isEmpty() ? List.of() : domain.unidentifiedDisks();
     return Stream.concat(
         GuestDisks.exclusive(domain).stream().map(this::asEarlierImage), unleased.stream());
   }
@@ -130,7 +136,8 @@ public record DiskSuccession(GuestRecord record) {
   private String asEarlierImage(String disk) {
     return record.guest().disks().contains(disk)
         ? disk
-        : Stream.concat(record.guest().below().stream(), record.guest().former().stream())
+        : Stream.concat(
+                record.guest().backingImages().stream(), record.guest().formerDisks().stream())
             .filter(image -> DiskAliases.isSameFile(image, disk))
             .findFirst()
             .orElse(disk);
@@ -165,28 +172,30 @@ public record DiskSuccession(GuestRecord record) {
    */
   List<String> newerThan(List<String> disks, List<String> below, Optional<Instant> edited) {
     List<String> had =
-        Stream.concat(record.guest().disks().stream(), record.guest().unleased().stream()).toList();
+        Stream.concat(record.guest().disks().stream(), record.guest().unleasedDisks().stream())
+            .toList();
     List<String> unplugged = record.guest().definition().unplugged();
     List<String> others =
         disks.stream()
             .filter(disk -> !had.contains(disk))
-            .filter(disk -> !unplugged.contains(disk) || record.guest().below().contains(disk))
+            .filter(
+                disk -> !unplugged.contains(disk) || record.guest().backingImages().contains(disk))
             .toList();
     boolean hasAll =
         Stream.concat(disks.stream(), below.stream()).toList().containsAll(record.guest().disks());
     // An older definition stays older even if a snapshot was made of it.
     boolean isOnOlder =
         below.stream()
-            .filter(record.guest().former()::contains)
-            .anyMatch(image -> !hasAll || !record.guest().below().contains(image));
+            .filter(record.guest().formerDisks()::contains)
+            .anyMatch(image -> !hasAll || !record.guest().backingImages().contains(image));
     boolean isOlder =
         !others.isEmpty()
             && (isOnOlder
                 || others.stream()
                     .anyMatch(
                         disk ->
-                            record.guest().below().contains(disk)
-                                || record.guest().former().contains(disk))
+                            record.guest().backingImages().contains(disk)
+                                || record.guest().formerDisks().contains(disk))
                 || edited.filter(this::predatesHistory).isPresent());
     return had.stream().filter(disk -> isOlder && !disks.contains(disk)).toList();
   }
@@ -198,7 +207,7 @@ public record DiskSuccession(GuestRecord record) {
    */
   private boolean predatesHistory(Instant written) {
     Instant lastEdit = record.guest().definition().edited();
-    return written.isBefore(record.run().noted())
+    return written.isBefore(record.run().disksSince())
         && (lastEdit.equals(Instant.EPOCH) || written.isBefore(lastEdit));
   }
 }

@@ -79,12 +79,12 @@ record GuestFetcher(
     }
     return record
         .guest()
-        .unfit()
+        .unfitReason()
         .map(UnfitReason::message)
         .or(
             () ->
-                Optional.of("it has " + record.guest().bound())
-                    .filter(_ -> !record.guest().bound().isEmpty()))
+                Optional.of("it has " + record.guest().hostBinding())
+                    .filter(_ -> !record.guest().hostBinding().isEmpty()))
         .or(() -> new DiskSuccession(record).refusalOfArchived(domain.get()))
         .or(
             () ->

@@ -168,7 +168,7 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
   }
 
   /** The backing files of the {@link #disks}. */
-  public List<String> below() {
+  public List<String> backingImages() {
     return GuestDisks.belowExclusive(domain());
   }
 
@@ -189,12 +189,12 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
    * would not always refuse such a guest elsewhere, where the same path or address may be something
    * else. Blocks for as long as the disks' storage does.
    */
-  public String bound(LeaseholdConfig config) {
-    return bound(domain(), config);
+  public String hostBinding(LeaseholdConfig config) {
+    return hostBinding(domain(), config);
   }
 
-  /** Like {@link #bound(LeaseholdConfig)}, for any definition. */
-  static String bound(Domain domain, LeaseholdConfig config) {
+  /** Like {@link #hostBinding(LeaseholdConfig)}, for any definition. */
+  static String hostBinding(Domain domain, LeaseholdConfig config) {
     if (domain.has(Feature.HOST_DEVICE)) {
       return "a device of the host";
     }

@@ -121,11 +121,12 @@ public record GuestRecovery(
     Map<String, Instant> times = new HashMap<>();
     boolean isBoundElsewhere =
         record
-            .filter(it -> !it.guest().bound().isEmpty() && !it.run().machine().equals(machine))
+            .filter(
+                it -> !it.guest().hostBinding().isEmpty() && !it.run().machine().equals(machine))
             .isPresent();
     Stream.of(
             record.map(it -> it.guest().disks()),
-            record.map(it -> it.guest().below()),
+            record.map(it -> it.guest().backingImages()),
             defined.map(Definition.Local::disks))
         .flatMap(Optional::stream)
         .flatMap(List::stream)

@@ -294,7 +294,7 @@ public record GuestStarter(
                   isRecording.getAsBoolean()
                       || starter.holdersOf(record).anyMatch(HolderSnapshot::commandActive),
               () -> starter.usedTicks(record));
-      launch.call().run(() -> starter.isCancelled.getAsBoolean() || deadline.isOver());
+      launch.call().run(() -> starter.isCancelled.getAsBoolean() || deadline.pollForHang());
     }
 
     @Override

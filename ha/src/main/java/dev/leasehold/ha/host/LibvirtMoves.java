@@ -130,7 +130,7 @@ public final class LibvirtMoves implements GuestMoves {
                             path ->
                                 path.startsWith("/dev/") || Sharing.ofFile(path) == Sharing.LOCAL)
                         .findFirst(),
-                    files.bound(config)));
+                    files.hostBinding(config)));
   }
 
   private static boolean has(GuestFiles guest, Limit limit) {
@@ -354,7 +354,7 @@ public final class LibvirtMoves implements GuestMoves {
    */
   private static boolean hasOlderDefinition(Guest guest, Optional<GuestRecord> record) {
     String name = guest.name();
-    List<String> below = process(guest).map(GuestFiles::below).orElse(List.of());
+    List<String> below = process(guest).map(GuestFiles::backingImages).orElse(List.of());
     return !Collections.disjoint(GuestFiles.definedDisks(name), below)
         || record
             .flatMap(

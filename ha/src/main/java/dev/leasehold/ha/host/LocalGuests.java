@@ -185,7 +185,7 @@ public final class LocalGuests implements LocalProcesses {
         Optional<Processes.Handle> handle = processes.find(pid);
         handle.ifPresent(it -> handles.put(pid, it));
         handle.ifPresentOrElse(
-            it -> it.onExit(() -> hasExited(pid)), () -> exited.put(pid, clock.wallTime()));
+            it -> it.onExit(() -> noteExit(pid)), () -> exited.put(pid, clock.wallTime()));
       }
     }
   }
@@ -203,7 +203,7 @@ public final class LocalGuests implements LocalProcesses {
     }
   }
 
-  private void hasExited(int pid) {
+  private void noteExit(int pid) {
     exited.put(pid, clock.wallTime());
     onExit.run();
   }
@@ -237,7 +237,7 @@ public final class LocalGuests implements LocalProcesses {
       version = Optional.empty(); // libvirt may have written the file since the caller has read it.
     }
     if (process.isStarting()) {
-      watch.hasNewProcess(process.guest().name());
+      watch.forgetLastProcess(process.guest().name());
     }
   }
 

@@ -114,8 +114,8 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
   }
 
   @Override
-  public List<String> below() {
-    return files.below();
+  public List<String> backingImages() {
+    return files.backingImages();
   }
 
   @Override
@@ -177,11 +177,11 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
         files.memory(),
         disks(),
         GuestDisks.unprotected(files.domain(), config.localDisks()::declares),
-        below(),
+        backingImages(),
         before.map(record -> record.leftFor(disks())).orElse(List.of()),
         new DiskIdentities(leaseDirectory()).of(files.domain(), known),
         pathsOf(history),
-        files.bound(config),
+        files.hostBinding(config),
         files.unfit(),
         0);
   }

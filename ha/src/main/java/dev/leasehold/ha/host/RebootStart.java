@@ -38,9 +38,9 @@ enum RebootStart {
     String name = record.guest().name();
     if (GuestFiles.uuidOf(name).equals(Optional.of(record.uuid()))) {
       Optional<Instant> saved = GuestFiles.changed(memoryOf(name));
-      return of(saved, record.run().noted());
+      return of(saved, record.run().disksSince());
     }
-    if (!record.isConsistent() || !record.guest().unfit().isEmpty()) {
+    if (!record.isConsistent() || !record.guest().unfitReason().isEmpty()) {
       throw new IOException(
           "it is transient, and its record may not name the images that have its data; follow"
               + " guest_down in troubleshooting.md");

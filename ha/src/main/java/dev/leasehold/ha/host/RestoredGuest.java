@@ -62,7 +62,7 @@ public record RestoredGuest(
       return Treatment.RESTORE;
     }
     return known.isDefinedElsewhere(machine)
-            && defined.filter(it -> it.written().isAfter(known.run().noted())).isPresent()
+            && defined.filter(it -> it.written().isAfter(known.run().disksSince())).isPresent()
         ? Treatment.GIVE_BACK
         : Treatment.KEEP;
   }
@@ -74,17 +74,19 @@ public record RestoredGuest(
     }
     GuestRecord known = record.get();
     List<String> disks = known.guest().disks();
-    List<String> images = Stream.concat(disks.stream(), known.guest().below().stream()).toList();
-    if (known.guest().unfit().isPresent() || (known.wantsFailover() && !known.isConsistent())) {
+    List<String> images =
+        Stream.concat(disks.stream(), known.guest().backingImages().stream()).toList();
+    if (known.guest().unfitReason().isPresent()
+        || (known.wantsFailover() && !known.isConsistent())) {
       return Optional.of("its disks were changing during the backup");
     }
     // A restore that keeps other files leaves the later records in place, and they then count.
     if (restoredTo.isAfter(Instant.EPOCH)
-        && Stream.of(known.run().noted(), known.firmwareVersion().until())
+        && Stream.of(known.run().disksSince(), known.firmwareVersion().until())
             .anyMatch(restoredTo.plus(TOLERANCE)::isBefore)) {
       return Optional.of("its record is newer than the rest of the restored lease store");
     }
-    if (!isCurrent && !known.guest().bound().isEmpty()) {
+    if (!isCurrent && !known.guest().hostBinding().isEmpty()) {
       return Optional.of("it also uses a disk or a device of its host, which was not restored");
     }
     Optional<String> missing =
@@ -94,7 +96,7 @@ public record RestoredGuest(
     }
     if (!disks.isEmpty()
         && disks.stream()
-            .allMatch(it -> modifiedAt(it).isBefore(known.run().noted().minus(TOLERANCE)))) {
+            .allMatch(it -> modifiedAt(it).isBefore(known.run().disksSince().minus(TOLERANCE)))) {
       return Optional.of("its disks are older than its record");
     }
     List<String> here = defined.map(Definition.Local::disks).orElse(List.of());
@@ -110,7 +112,7 @@ public record RestoredGuest(
                         !isCurrent
                             && modified.containsKey(it)
                             && !images.contains(it)
-                            && !known.guest().former().contains(it),
+                            && !known.guest().formerDisks().contains(it),
                     "its record does not know its image %s"));
   }
 

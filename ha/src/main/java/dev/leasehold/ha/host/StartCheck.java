@@ -196,13 +196,14 @@ public final class StartCheck {
   private boolean hasOtherDisksHere() {
     GuestRecord.Traits last = record.guest();
     if (GuestFiles.changed(GuestFiles.defined(last.name()))
-        .filter(record.run().noted()::isBefore)
+        .filter(record.run().disksSince()::isBefore)
         .isEmpty()) {
       return false;
     }
     List<String> here = GuestFiles.definedDisks(last.name());
     return !here.equals(definedDisks)
-        && here.stream().anyMatch(it -> !last.disks().contains(it) && !last.below().contains(it));
+        && here.stream()
+            .anyMatch(it -> !last.disks().contains(it) && !last.backingImages().contains(it));
   }
 
   /**

@@ -40,8 +40,11 @@ public final class StartDeadline {
     this.polledAt = nanos.getAsLong();
   }
 
-  /** Whether the start hangs. Call this about once a second. */
-  public boolean isOver() {
+  /**
+   * Measures the progress of the start, and returns whether it hangs. Call this about once a
+   * second.
+   */
+  public boolean pollForHang() {
     long now = nanos.getAsLong();
     long ticks = usedTicks.getAsLong();
     if (ticks - previousTicks >= WORK_TICKS) {

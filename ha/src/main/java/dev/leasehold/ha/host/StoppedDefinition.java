@@ -55,7 +55,7 @@ record StoppedDefinition(LeaseholdConfig config, Path snapshots) {
             .examined(
                 GuestFiles.memoryOf(domain.get()),
                 identities().ofStopped(domain.get(), record.guest().identities()),
-                bound(record, domain.get()));
+                hostBinding(record, domain.get()));
     return Optional.of(
         new RecordWithArchive(
             edited.with(guest), withSnapshots(kept.archive().withDefinition(xml))));
@@ -87,15 +87,15 @@ record StoppedDefinition(LeaseholdConfig config, Path snapshots) {
    * firmware state which could not be copied. A guest without a recorded run may have run before HA
    * was set up, and would get empty firmware state on another host.
    */
-  private String bound(GuestRecord record, Domain domain) throws IOException {
+  private String hostBinding(GuestRecord record, Domain domain) throws IOException {
     if (record.hasRun()) {
-      String earlier = record.guest().bound();
-      return earlier.isEmpty() ? GuestFiles.bound(domain, config) : earlier;
+      String earlier = record.guest().hostBinding();
+      return earlier.isEmpty() ? GuestFiles.hostBinding(domain, config) : earlier;
     }
     boolean hasLocalFirmware =
         new FirmwareState(domain, Optional.empty(), leases(), _ -> {})
             .copies().stream().anyMatch(it -> it.written().isPresent() && !it.isShared());
-    return hasLocalFirmware ? UNRECORDED_FIRMWARE : GuestFiles.bound(domain, config);
+    return hasLocalFirmware ? UNRECORDED_FIRMWARE : GuestFiles.hostBinding(domain, config);
   }
 
   /** Returns an archive with libvirt's list of snapshots, unless its own list is parked. */

@@ -94,12 +94,12 @@ public record DeletedGuests(
 
   /** Names a disk of a guest that may still exist. */
   private Optional<String> remainingDisk(GuestRecord.Traits guest) {
-    if (!guest.bound().isEmpty()) {
+    if (!guest.hostBinding().isEmpty()) {
       return Optional.of("a disk that only its last host can see");
     }
     return Stream.concat(
-            guest.unleased().stream(),
-            Stream.concat(guest.disks().stream(), guest.former().stream())
+            guest.unleasedDisks().stream(),
+            Stream.concat(guest.disks().stream(), guest.formerDisks().stream())
                 .filter(isDiskGone.negate()))
         .findFirst()
         .map(disk -> "its disk " + disk);

@@ -146,7 +146,7 @@ public record FailoverFacts(
   /** Whether the recorded run of a guest goes on, on a host that is alive. */
   public boolean runs(GuestRecord guest) {
     return guest.run().end() == GuestRecord.End.NONE
-        && !guest.tried()
+        && !guest.hasRestartAttempt()
         && isAlive.test(guest.run().member());
   }
 }

@@ -74,7 +74,7 @@ public final class FailoverPlan {
     }
     List<String> better = round.betterThan(machine, guest);
     // After a failed start, a host that is as good as the target does not wait for another attempt.
-    if (!guest.tried() || !better.isEmpty()) {
+    if (!guest.hasRestartAttempt() || !better.isEmpty()) {
       boolean isNext = better.stream().allMatch(target.machine()::equals);
       precedences.put(guest.uuid(), new Precedence(target.host(), isNext ? 1 : 2));
     }

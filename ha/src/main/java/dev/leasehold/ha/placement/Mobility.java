@@ -12,10 +12,11 @@ import java.util.Set;
  *
  * @param disks the disks that the guest alone writes to
  * @param localMedium a CD or floppy disk of the guest that is not on shared storage
- * @param bound names what binds the guest to its host, such as a local disk; empty if nothing does
+ * @param hostBinding names what binds the guest to its host, such as a local disk; empty if nothing
+ *     does
  */
 public record Mobility(
-    Set<Limit> limits, List<String> disks, Optional<String> localMedium, String bound) {
+    Set<Limit> limits, List<String> disks, Optional<String> localMedium, String hostBinding) {
 
   /** The things that rule out a migration, a cold move, or both. */
   public enum Limit {

@@ -174,8 +174,8 @@ public final class MovePlan {
             .or(
                 () ->
                     record
-                        .map(it -> it.guest().bound())
-                        .or(() -> Optional.of(mobility.bound()))
+                        .map(it -> it.guest().hostBinding())
+                        .or(() -> Optional.of(mobility.hostBinding()))
                         .filter(it -> !it.isEmpty())
                         .map(Code.BOUND::of));
     if (obstacle.isPresent()) {

@@ -156,7 +156,7 @@ public final class Placement {
   public Choice forStart(GuestRecord guest) {
     Round round = new Round();
     Predicate<TargetHost> isLast = host -> host.offer.machine().equals(guest.run().machine());
-    boolean isBound = !guest.guest().bound().isEmpty();
+    boolean isBound = !guest.guest().hostBinding().isEmpty();
     return round.hosts.stream()
         .filter(host -> host.offer.obstacle().isEmpty())
         .filter(host -> host.room.lacks(guest.guest().memory(), hugePagesOf(guest)).isEmpty())

@@ -43,13 +43,13 @@ public enum Veto {
     if (loss.isPaused() && !isAskedFor) {
       return Optional.of(PAUSED);
     }
-    if (!record.guest().unfit().isEmpty()) {
+    if (!record.guest().unfitReason().isEmpty()) {
       return Optional.of(UNFIT);
     }
     if (!record.isConsistent() || !loss.hasAllLeases()) {
       return Optional.of(DISKS_CHANGING);
     }
-    if (!loss.isSameHost() && !record.guest().bound().isEmpty()) {
+    if (!loss.isSameHost() && !record.guest().hostBinding().isEmpty()) {
       return Optional.of(BOUND);
     }
     if (!record.run().watchdog() && !loss.isHostOff()) {
@@ -65,12 +65,12 @@ public enum Veto {
     return switch (this) {
       case PAUSED ->
           new FailoverObstacle("its failover is paused", "\"leasehold guests\" says until when");
-      case UNFIT -> new FailoverObstacle(record.guest().unfit().orElseThrow().message(), "");
+      case UNFIT -> new FailoverObstacle(record.guest().unfitReason().orElseThrow().message(), "");
       case DISKS_CHANGING ->
           new FailoverObstacle("a snapshot or block job is changing its disks", "");
       case BOUND ->
           new FailoverObstacle(
-              "it has " + record.guest().bound(),
+              "it has " + record.guest().hostBinding(),
               "move that to the shared storage if you can, or remove it from the guest; to accept that the guest does not fail over: leasehold ha %s off"
                   .formatted(ShellWord.of(record.guest().name())));
       case NOT_FENCED ->

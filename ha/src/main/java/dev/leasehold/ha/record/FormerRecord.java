@@ -61,7 +61,7 @@ record FormerRecord(GuestRecord record, GuestArchive archive, long serial) {
         }
       }
     }
-    return serial > replaced && record.run().noted().isAfter(other.run().noted());
+    return serial > replaced && record.run().disksSince().isAfter(other.run().disksSince());
   }
 
   /**

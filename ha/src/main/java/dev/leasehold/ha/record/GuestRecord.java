@@ -24,8 +24,8 @@ import java.util.stream.Stream;
  *
  * @param leases the exclusive leases of the guest's disks
  * @param restarts the last few failovers of the guest
- * @param tried whether a host has found the guest lost and has tried to start it, without success
- *     so far
+ * @param hasRestartAttempt whether a host has found the guest lost and has tried to start it,
+ *     without success so far
  * @param starter the host that is trying to start the guest, or that has died in that attempt
  * @param firmware the run that has written the guest's UEFI variables and TPM state; empty if the
  *     guest has never had either, or if the record does not name that run
@@ -37,7 +37,7 @@ public record GuestRecord(
     Run run,
     List<RecordedLease> leases,
     List<CountedRestart> restarts,
-    boolean tried,
+    boolean hasRestartAttempt,
     Optional<Member> starter,
     Optional<FirmwareVersion> firmware,
     Home home,
@@ -60,44 +60,46 @@ public record GuestRecord(
       Run run,
       List<RecordedLease> leases,
       List<CountedRestart> restarts,
-      boolean tried,
+      boolean hasRestartAttempt,
       Optional<Member> starter,
       Optional<FirmwareVersion> firmware,
       Home home) {
-    this(guest, run, leases, restarts, tried, starter, firmware, home, Optional.empty());
+    this(
+        guest, run, leases, restarts, hasRestartAttempt, starter, firmware, home, Optional.empty());
   }
 
   /**
    * What the definition of the guest says.
    *
-   * @param wanted whether the guest is to be restarted: it has high availability, and no person has
-   *     suspended it
+   * @param wantsRestart whether the guest is to be restarted: it has high availability, and no
+   *     person has suspended it
    * @param memory the guest's declared memory in MiB; 0 if it has huge pages
    * @param disks the disks that only this guest writes to
-   * @param unleased the writable disks that no lease protects
-   * @param below the images that its disks are based on
-   * @param former the disks that it had earlier, the latest first
+   * @param unleasedDisks the writable disks that no lease protects
+   * @param backingImages the images that its disks are based on
+   * @param formerDisks the disks that it had earlier, the latest first
    * @param identities what its disks, directories and media were on its host
    * @param paths where each path of the definition led when libvirt opened it
-   * @param bound what binds the guest to its host, such as a local disk; empty if nothing does
-   * @param unfit why the definition might not name the images with the guest's data, as during a
-   *     block job; empty if it names them
+   * @param hostBinding what binds the guest to its host, such as a local disk; empty if nothing
+   *     does
+   * @param unfitReason why the definition might not name the images with the guest's data, as
+   *     during a block job; empty if it names them
    * @param digest the digest of the archive that was last packed while the guest ran
    */
   public record Traits(
       UUID uuid,
       String name,
-      boolean wanted,
+      boolean wantsRestart,
       Definition definition,
       long memory,
       List<String> disks,
-      List<String> unleased,
-      List<String> below,
-      List<String> former,
+      List<String> unleasedDisks,
+      List<String> backingImages,
+      List<String> formerDisks,
       List<DiskIdentity> identities,
       List<PathLinks> paths,
-      String bound,
-      Optional<UnfitReason> unfit,
+      String hostBinding,
+      Optional<UnfitReason> unfitReason,
       long digest) {
     /** Whether the guest has autostart enabled. */
     public boolean autostart() {
@@ -109,17 +111,17 @@ public record GuestRecord(
       return new Traits(
           uuid,
           newName,
-          wanted,
+          wantsRestart,
           next,
           memory,
           disks,
-          unleased,
-          below,
-          former,
+          unleasedDisks,
+          backingImages,
+          formerDisks,
           identities,
           paths,
-          bound,
-          unfit,
+          hostBinding,
+          unfitReason,
           digest);
     }
 
@@ -131,17 +133,17 @@ public record GuestRecord(
       return new Traits(
           uuid,
           name,
-          wanted,
+          wantsRestart,
           definition,
           memory,
           disks,
-          unleased,
-          below,
-          former,
+          unleasedDisks,
+          backingImages,
+          formerDisks,
           identities.stream().filter(it -> !it.withLeases()).toList(),
           paths,
-          bound,
-          unfit,
+          hostBinding,
+          unfitReason,
           digest);
     }
 
@@ -150,35 +152,35 @@ public record GuestRecord(
       return new Traits(
           uuid,
           name,
-          wanted,
+          wantsRestart,
           definition,
           newMemory,
           disks,
-          unleased,
-          below,
-          former,
+          unleasedDisks,
+          backingImages,
+          formerDisks,
           found,
           paths,
           boundBy,
-          unfit,
+          unfitReason,
           digest);
     }
 
-    /** Returns these traits with another value of {@link #unfit}. */
+    /** Returns these traits with another value of {@link #unfitReason}. */
     public Traits withUnfit(Optional<UnfitReason> why) {
       return new Traits(
           uuid,
           name,
-          wanted,
+          wantsRestart,
           definition,
           memory,
           disks,
-          unleased,
-          below,
-          former,
+          unleasedDisks,
+          backingImages,
+          formerDisks,
           identities,
           paths,
-          bound,
+          hostBinding,
           why,
           digest);
     }
@@ -197,13 +199,13 @@ public record GuestRecord(
           definition,
           memory,
           disks,
-          unleased,
-          below,
-          former,
+          unleasedDisks,
+          backingImages,
+          formerDisks,
           identities,
           paths,
-          fault.orElse(bound),
-          unfit.or(() -> why),
+          fault.orElse(hostBinding),
+          unfitReason.or(() -> why),
           ofArchive);
     }
 
@@ -236,7 +238,7 @@ public record GuestRecord(
    * @param watchdog whether a watchdog resets that host before its leases are free
    * @param fireTimeout the {@code watchdog_fire_timeout} of that host, in seconds
    * @param since when the guest came to that host
-   * @param noted since when the guest has had these disks in this run
+   * @param disksSince since when the guest has had these disks in this run
    * @param paused whether the CPUs of the guest are stopped
    * @param end how the process has ended, as far as its host has recorded that
    * @param halt why libvirt has halted the guest, if it has. It is only shown, and decides nothing
@@ -252,7 +254,7 @@ public record GuestRecord(
       int fireTimeout,
       RunId id,
       Instant since,
-      Instant noted,
+      Instant disksSince,
       boolean paused,
       End end,
       Optional<Halt> halt,
@@ -267,12 +269,23 @@ public record GuestRecord(
         int fireTimeout,
         RunId id,
         Instant since,
-        Instant noted,
+        Instant disksSince,
         boolean paused,
         End end,
         Optional<Halt> halt) {
       this(
-          machine, host, member, watchdog, fireTimeout, id, since, noted, paused, end, halt, false);
+          machine,
+          host,
+          member,
+          watchdog,
+          fireTimeout,
+          id,
+          since,
+          disksSince,
+          paused,
+          end,
+          halt,
+          false);
     }
 
     /** The process id of the guest's QEMU. */
@@ -289,7 +302,7 @@ public record GuestRecord(
         int fireTimeout,
         int pid,
         Instant since,
-        Instant noted,
+        Instant disksSince,
         boolean paused,
         End end) {
       this(
@@ -300,7 +313,7 @@ public record GuestRecord(
           fireTimeout,
           RunId.ofPid(pid),
           since,
-          noted,
+          disksSince,
           paused,
           end,
           Optional.empty());
@@ -380,7 +393,7 @@ public record GuestRecord(
    * have a newer definition, so a start must treat such a record as if there were none.
    */
   public boolean hasRun() {
-    return run.pid() != 0 || !run.noted().equals(Instant.EPOCH);
+    return run.pid() != 0 || !run.disksSince().equals(Instant.EPOCH);
   }
 
   /** The UUID of the guest. */
@@ -401,7 +414,7 @@ public record GuestRecord(
 
   /** Whether leases protect all that the guest writes to. */
   public boolean isProtected() {
-    return guest.unleased().isEmpty();
+    return guest.unleasedDisks().isEmpty();
   }
 
   /** The times of the guest's {@link #restarts}. */
@@ -414,9 +427,11 @@ public record GuestRecord(
     return restarts.stream().filter(it -> it.isRecent(now)).toList();
   }
 
-  /** Returns the value of {@code former} for the guest's next record, which has these disks. */
+  /**
+   * Returns the value of {@code formerDisks} for the guest's next record, which has these disks.
+   */
   public List<String> leftFor(List<String> disks) {
-    return Stream.concat(guest.disks().stream(), guest.former().stream())
+    return Stream.concat(guest.disks().stream(), guest.formerDisks().stream())
         .filter(disk -> !disks.contains(disk))
         .distinct()
         .limit(MAX_FORMER)
@@ -425,7 +440,7 @@ public record GuestRecord(
 
   /** Whether the guest is to be restarted if its leases say that it is lost. */
   public boolean wantsFailover() {
-    return run.end() == End.DRAINED || (guest.wanted() && run.end() != End.ON_PURPOSE);
+    return run.end() == End.DRAINED || (guest.wantsRestart() && run.end() != End.ON_PURPOSE);
   }
 
   /** This record after the guest's process has ended in the given way. */
@@ -450,13 +465,13 @@ public record GuestRecord(
             run.fireTimeout(),
             run.id(),
             run.since(),
-            run.noted(),
+            run.disksSince(),
             run.paused(),
             end,
             halt,
             run.isArrival());
     return new GuestRecord(
-        guest, next, leases, restarts, tried, starter, firmware, home, destination);
+        guest, next, leases, restarts, hasRestartAttempt, starter, firmware, home, destination);
   }
 
   /**
@@ -493,7 +508,7 @@ public record GuestRecord(
   /** Returns this record with other traits. */
   public GuestRecord with(Traits traits) {
     return new GuestRecord(
-        traits, run, leases, restarts, tried, starter, firmware, home, destination);
+        traits, run, leases, restarts, hasRestartAttempt, starter, firmware, home, destination);
   }
 
   /** Returns the definitions that Leasehold has left on other hosts. */
@@ -512,7 +527,7 @@ public record GuestRecord(
    */
   public boolean isDefinedElsewhere(String machine) {
     return isListed()
-        && !tried
+        && !hasRestartAttempt
         && !run.machine().equals(machine)
         && guest.definition().presence() == Definition.Presence.DEFINED;
   }
@@ -521,7 +536,8 @@ public record GuestRecord(
    * Whether a host may remove its leftover, because the guest has settled or was deleted elsewhere.
    */
   public boolean hasLeft(String machine) {
-    return isDefinedElsewhere(machine) || (isDeleted() && !tried && !run.machine().equals(machine));
+    return isDefinedElsewhere(machine)
+        || (isDeleted() && !hasRestartAttempt && !run.machine().equals(machine));
   }
 
   /**
@@ -543,7 +559,7 @@ public record GuestRecord(
             0,
             0,
             local.written(),
-            run.noted(),
+            run.disksSince(),
             false,
             End.ON_PURPOSE);
     return new GuestRecord(
@@ -560,7 +576,15 @@ public record GuestRecord(
   /** Returns this record with another version of the firmware state. */
   public GuestRecord with(FirmwareVersion version) {
     return new GuestRecord(
-        guest, run, leases, restarts, tried, starter, Optional.of(version), home, destination);
+        guest,
+        run,
+        leases,
+        restarts,
+        hasRestartAttempt,
+        starter,
+        Optional.of(version),
+        home,
+        destination);
   }
 
   /**
@@ -586,10 +610,10 @@ public record GuestRecord(
                 run.host(),
                 run.member(),
                 run.id(),
-                run.noted(),
-                run.noted(),
+                run.disksSince(),
+                run.disksSince(),
                 Map.of(),
-                run.end() != End.NONE && guest.bound().isEmpty()));
+                run.end() != End.NONE && guest.hostBinding().isEmpty()));
   }
 
   /**
@@ -597,7 +621,7 @@ public record GuestRecord(
    * keeps the leases of the disks that the guest still has.
    */
   public GuestRecord withDisksOf(Domain defined) {
-    return withDisksOf(defined, disk -> !guest.unleased().contains(disk));
+    return withDisksOf(defined, disk -> !guest.unleasedDisks().contains(disk));
   }
 
   /** Like {@link #withDisksOf(Domain)}, on a host that knows which disks are declared local. */
@@ -607,7 +631,7 @@ public record GuestRecord(
         new Traits(
             guest.uuid(),
             guest.name(),
-            guest.wanted(),
+            guest.wantsRestart(),
             guest.definition().withUnplugged(List.of()),
             guest.memory(),
             disks,
@@ -616,18 +640,19 @@ public record GuestRecord(
             hasRun() ? leftFor(disks) : List.of(),
             guest.identities(),
             guest.paths(),
-            guest.bound(),
-            guest.unfit(),
+            guest.hostBinding(),
+            guest.unfitReason(),
             guest.digest());
     List<RecordedLease> remaining =
         leases.stream().filter(it -> disks.contains(it.disk())).toList();
     return new GuestRecord(
-        edited, run, remaining, restarts, tried, starter, firmware, home, destination);
+        edited, run, remaining, restarts, hasRestartAttempt, starter, firmware, home, destination);
   }
 
   /** Returns this record with other leases. */
   public GuestRecord withLeases(List<RecordedLease> next) {
-    return new GuestRecord(guest, run, next, restarts, tried, starter, firmware, home, destination);
+    return new GuestRecord(
+        guest, run, next, restarts, hasRestartAttempt, starter, firmware, home, destination);
   }
 
   /** Returns this record without the leases of the images with these paths. */
@@ -643,7 +668,17 @@ public record GuestRecord(
     return new GuestRecord(
         Traits.of(uuid(), guest.name(), 0, List.of())
             .packed(false, Optional.empty(), Optional.empty(), 0),
-        new Run("", "", run.member(), false, 0, 0, run.since(), run.noted(), false, End.ON_PURPOSE),
+        new Run(
+            "",
+            "",
+            run.member(),
+            false,
+            0,
+            0,
+            run.since(),
+            run.disksSince(),
+            false,
+            End.ON_PURPOSE),
         List.of(),
         List.of(),
         false,
@@ -669,7 +704,7 @@ public record GuestRecord(
 
   /** Whether two records are about the same run, with the same disks. */
   public boolean isSameRun(GuestRecord other) {
-    return other.isOf(run.machine(), run.id()) && other.run.noted().equals(run.noted());
+    return other.isOf(run.machine(), run.id()) && other.run.disksSince().equals(run.disksSince());
   }
 
   /** Whether an administrator has run {@code leasehold guests --forget} for the guest. */

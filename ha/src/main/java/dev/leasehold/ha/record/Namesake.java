@@ -58,7 +58,7 @@ public record Namesake(
     Optional<GuestRecord> own =
         records.stream().filter(it -> it.uuid().equals(uuid) && it.hasRun()).findAny();
     // The paths of a guest that is bound to its host may lead to other disks on this host.
-    if (!guest.isListed() || !guest.guest().bound().isEmpty()) {
+    if (!guest.isListed() || !guest.guest().hostBinding().isEmpty()) {
       return Kind.OTHER_GUEST;
     }
     if (own.filter(it -> it.isListed() && (writesTo(it, guest) || writesTo(guest, it)))
@@ -80,12 +80,13 @@ public record Namesake(
   }
 
   private static List<String> disksOf(GuestRecord record) {
-    return Stream.concat(record.guest().disks().stream(), record.guest().unleased().stream())
+    return Stream.concat(record.guest().disks().stream(), record.guest().unleasedDisks().stream())
         .toList();
   }
 
   private static List<String> imagesOf(GuestRecord record) {
-    return Stream.concat(disksOf(record).stream(), record.guest().below().stream()).toList();
+    return Stream.concat(disksOf(record).stream(), record.guest().backingImages().stream())
+        .toList();
   }
 
   /** Says why the guest cannot come to this host; empty if this namesake is harmless. */

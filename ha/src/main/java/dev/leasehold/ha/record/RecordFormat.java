@@ -45,7 +45,7 @@ final class RecordFormat {
             .put("pid", run.pid())
             .put("pid_start", run.id().startTicks())
             .put("since", run.since())
-            .put("noted", run.noted())
+            .put("noted", run.disksSince())
             .put("paused", run.paused())
             .put("end", run.end())
             .put("arrival", run.isArrival());
@@ -75,20 +75,20 @@ final class RecordFormat {
         fields(record.run())
             .put("uuid", guest.uuid())
             .put("name", guest.name())
-            .put("wanted", guest.wanted())
+            .put("wanted", guest.wantsRestart())
             .put("memory", guest.memory())
             .putAll("disks", guest.disks())
-            .putAll("network", guest.unleased())
-            .putAll("below", guest.below())
-            .putAll("former", guest.former())
+            .putAll("network", guest.unleasedDisks())
+            .putAll("below", guest.backingImages())
+            .putAll("former", guest.formerDisks())
             .putItems("identity", guest.identities().stream().map(DiskIdentity::fields).toList())
             .putItems("path", guest.paths().stream().map(RecordFormat::fields).toList())
-            .put("bound", guest.bound())
-            .put("unfit", guest.unfit().map(UnfitReason::message).orElse(""))
+            .put("bound", guest.hostBinding())
+            .put("unfit", guest.unfitReason().map(UnfitReason::message).orElse(""))
             .put("digest", guest.digest())
             .putItems("lease", record.leases().stream().map(RecordFormat::fields).toList())
             .putAll("restarts", record.restarts().stream().map(CountedRestart::text).toList())
-            .put("tried", record.tried());
+            .put("tried", record.hasRestartAttempt());
     guest.definition().putInto(head);
     record.home().putInto(head);
     record.destination().ifPresent(host -> head.put("destination", host));

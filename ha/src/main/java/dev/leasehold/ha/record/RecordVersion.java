@@ -80,7 +80,7 @@ record RecordVersion(long epoch, long rank, long revision, int precedence, Strin
    * guest's former host can write again, whereas a restart that is under way cannot.
    */
   private static int precedenceOf(GuestRecord record) {
-    if (record.tried()) {
+    if (record.hasRestartAttempt()) {
       return 2;
     }
     return record.run().end() == End.NONE ? 0 : 1;

@@ -141,7 +141,7 @@ final class RecordWriter {
         && base.leases().equals(next.leases())
         && base.run().end() == GuestRecord.End.NONE
         && !base.run().isArrival()
-        && !base.tried();
+        && !base.hasRestartAttempt();
   }
 
   /**

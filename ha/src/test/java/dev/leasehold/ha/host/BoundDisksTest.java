@@ -30,7 +30,8 @@ class BoundDisksTest {
         DomainStatus.parse(xml.formatted(GUEST, devices), libvirt.resolve("qemu")).orElseThrow();
     byte[] conf = "local_directories = '/run/own'".getBytes(StandardCharsets.UTF_8);
     return new GuestFiles("web", status)
-        .bound(ConfigFiles.of(ConfFile.parse("ours", conf), ConfFile.empty("theirs")).config());
+        .hostBinding(
+            ConfigFiles.of(ConfFile.parse("ours", conf), ConfFile.empty("theirs")).config());
   }
 
   @Test

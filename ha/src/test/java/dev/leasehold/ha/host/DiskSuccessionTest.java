@@ -102,9 +102,12 @@ class DiskSuccessionTest {
     GuestRecord.Traits guest = edit(xml(2048, "overlay", "data")).record().guest();
     assertThat(guest.memory()).isEqualTo(2048);
     assertThat(guest.identities()).anyMatch(it -> it.path().equals("" + images.resolve("overlay")));
-    assertThat(guest.bound()).isEmpty();
+    assertThat(guest.hostBinding()).isEmpty();
     assertThat(
-            edit(original.replace("</devices>", "<hostdev/></devices>")).record().guest().bound())
+            edit(original.replace("</devices>", "<hostdev/></devices>"))
+                .record()
+                .guest()
+                .hostBinding())
         .isNotEmpty();
   }
 
@@ -139,7 +142,7 @@ class DiskSuccessionTest {
     assertThat(kept.record().guest().identities()).hasSize(2);
 
     // No earlier disk counts as newer data, because no run is known to have written to it.
-    assertThat(edit(xml(1024, "new")).record().guest().former()).isEmpty();
+    assertThat(edit(xml(1024, "new")).record().guest().formerDisks()).isEmpty();
   }
 
   @Test

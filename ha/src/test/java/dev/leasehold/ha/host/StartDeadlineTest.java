@@ -25,7 +25,7 @@ class StartDeadlineTest {
             () -> Duration.ofSeconds(second).toNanos(),
             () -> isInLeaseIo.test(second),
             () -> ticks.applyAsInt(second));
-    while (second < HOUR && !deadline.isOver()) {
+    while (second < HOUR && !deadline.pollForHang()) {
       second++;
     }
     return second;

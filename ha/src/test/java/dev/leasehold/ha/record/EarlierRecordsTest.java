@@ -62,7 +62,7 @@ class EarlierRecordsTest {
     GuestRecord web = read(End.NONE, HARDWARE);
 
     assertThat(web.wantsFailover()).isTrue();
-    assertThat(web.guest().unfit()).isEmpty();
+    assertThat(web.guest().unfitReason()).isEmpty();
     assertThat(web.leases()).containsExactly(new GuestRecord.RecordedLease("a", "/web", 5));
     assertThat(web.firmwareVersion().isFinal()).isFalse();
     assertThat(web.guest().definition())

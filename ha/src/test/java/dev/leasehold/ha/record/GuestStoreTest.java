@@ -585,8 +585,8 @@ class GuestStoreTest {
 
     GuestRecord withdrawn = store.kept(WEB.uuid()).orElseThrow().record();
     assertThat(store.records()).containsExactly(withdrawn);
-    assertThat(withdrawn.guest().unfit()).contains(UnfitReason.WITHDRAWN);
-    assertThat(withdrawn.guest().former()).isEqualTo(WEB.guest().former());
+    assertThat(withdrawn.guest().unfitReason()).contains(UnfitReason.WITHDRAWN);
+    assertThat(withdrawn.guest().formerDisks()).isEqualTo(WEB.guest().formerDisks());
     store.keep(WEB, archive);
     assertThat(store.records()).containsExactly(WEB);
   }
@@ -709,7 +709,8 @@ class GuestStoreTest {
 
     assertThat(read.leases()).isEmpty();
     assertThat(read.isConsistent()).isFalse();
-    assertThat(read.guest().unfit().orElseThrow().message()).contains("store that was removed");
+    assertThat(read.guest().unfitReason().orElseThrow().message())
+        .contains("store that was removed");
     assertThat(GuestStore.decode(GuestStore.encode(read))).isEqualTo(read);
   }
 

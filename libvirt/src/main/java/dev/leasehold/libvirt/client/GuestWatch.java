@@ -325,7 +325,7 @@ public final class GuestWatch implements Libvirt.Listener {
   }
 
   /** Forgets how the last process of a guest has ended, because the guest has a new one. */
-  public synchronized void hasNewProcess(String guest) {
+  public synchronized void forgetLastProcess(String guest) {
     histories.computeIfPresent(
         guest, (_, history) -> history == ProcessHistory.INCOMING ? history : null);
     inquiries.keySet().removeIf(process -> process.name().equals(guest));

@@ -38,7 +38,7 @@ public record DomainDisk(String path, Access access, List<String> dataFiles, Lis
   }
 
   /** The files on which the top image depends: its data file and its backing files. */
-  public List<String> below() {
+  public List<String> backingImages() {
     return Stream.concat(dataFiles.stream(), backing.stream()).toList();
   }
 

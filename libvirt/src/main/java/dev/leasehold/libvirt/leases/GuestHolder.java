@@ -49,8 +49,8 @@ import java.util.function.Predicate;
  * <p>Thread-safe: it runs one command at a time. Commands block on storage.
  */
 final class GuestHolder {
-  /** For how long the destination of a migration waits for the source to offer the leases. */
-  private static final Duration OFFER = Duration.ofSeconds(30);
+  /** For how long the destination of a migration waits for the source to share the leases. */
+  private static final Duration HANDOVER_WAIT = Duration.ofSeconds(30);
 
   /** How long a process waits for the other process of a finished migration to exit. */
   private static final Duration OTHER_END = Duration.ofSeconds(5);
@@ -113,12 +113,12 @@ final class GuestHolder {
   private boolean mayBeRestored;
 
   /**
-   * The disks whose leases are offered to the destination of a migration, or are about to be.
+   * The disks whose leases are shared with the destination of a migration, or are about to be.
    * libvirt's further calls to release them are answered without waiting for that.
    */
-  private volatile Set<Wanted.Key> offered = Set.of();
+  private volatile Set<Wanted.Key> sharedDisks = Set.of();
 
-  private volatile long offeredAt;
+  private volatile long sharedAt;
   private volatile Optional<DomainStatus.Job> startedBy = Optional.empty();
   private volatile Optional<String> limitation = Optional.empty();
 
@@ -161,8 +161,8 @@ final class GuestHolder {
    */
   boolean isBusy() {
     return turn.isLocked()
-        || (!offered.isEmpty()
-            && services.world().clock().bootNanos() - offeredAt < SWITCH_OVER.toNanos());
+        || (!sharedDisks.isEmpty()
+            && services.world().clock().bootNanos() - sharedAt < SWITCH_OVER.toNanos());
   }
 
   /** Whether the process holds a lease for {@code key}. The answer may be outdated at once. */
@@ -450,7 +450,7 @@ final class GuestHolder {
   boolean acquire(Wanted asked) throws LeaseFailure {
     turn.lock();
     try {
-      offered = Set.of();
+      sharedDisks = Set.of();
       GuestNeeds needs = needs(status());
       noteLimitation(needs);
       Optional<Wanted> listed =
@@ -535,7 +535,7 @@ final class GuestHolder {
 
   private static Duration maxWait(GuestNeeds needs) {
     if (needs.is(Operation.MIGRATION_IN)) {
-      return OFFER;
+      return HANDOVER_WAIT;
     }
     return needs.is(Operation.MIGRATION_OUT) ? OTHER_END : Duration.ZERO;
   }
@@ -622,7 +622,7 @@ final class GuestHolder {
    * has closed the image. The leases stay for as long as the status file lists it.
    */
   void release(Wanted.Key key) throws LeaseFailure {
-    if (offered.contains(key)) {
+    if (sharedDisks.contains(key)) {
       return;
     }
     turn.lock();
@@ -638,13 +638,13 @@ final class GuestHolder {
         services.log().info(guest + " gave up " + key.described());
       }
       Role role = role(needs);
-      if (role == Role.OFFERING || role == Role.UNDECIDED) {
-        // The migration proceeds meanwhile, and its destination waits for the offer.
+      if (role == Role.SHARING || role == Role.UNDECIDED) {
+        // The migration proceeds meanwhile, and its destination waits for the handover.
         Set<Wanted.Key> listed = new HashSet<>(needs.listed().keySet());
         announcements.all().forEach(it -> listed.remove(it.key()));
-        offeredAt = services.world().clock().bootNanos();
-        offered = listed;
-        services.world().tasks().start("offer of " + guest, this::offer);
+        sharedAt = services.world().clock().bootNanos();
+        sharedDisks = listed;
+        services.world().tasks().start("offer of " + guest, this::shareWithDestination);
       } else if (needs.status().isPresent()) {
         boolean _ = giveUpUnneeded(needs, role);
       }
@@ -653,13 +653,13 @@ final class GuestHolder {
     }
   }
 
-  /** Offers the leases, unless the migration has failed since libvirt released them. */
-  private void offer() {
+  /** Shares the leases, unless the migration has failed since libvirt released them. */
+  private void shareWithDestination() {
     turn.lock();
     try {
       GuestNeeds needs = needs(status());
-      if (role(needs) == Role.OFFERING) {
-        boolean _ = giveUpUnneeded(needs, Role.OFFERING);
+      if (role(needs) == Role.SHARING) {
+        boolean _ = giveUpUnneeded(needs, Role.SHARING);
       }
     } catch (LeaseFailure e) {
       services.log().debug(e.message()); // The next comparison tries again, and reports it.
@@ -792,8 +792,8 @@ final class GuestHolder {
     firstDisks = firstDisks.or(() -> Optional.of(new HashSet<>(needs.wanted().keySet())));
     firstDisks.orElseThrow().retainAll(needs.wanted().keySet());
     Role role = role(needs);
-    if (role != Role.OFFERING && role != Role.UNDECIDED) {
-      offered = Set.of();
+    if (role != Role.SHARING && role != Role.UNDECIDED) {
+      sharedDisks = Set.of();
     }
     if (role == Role.OWNER && needs.isStarting() && migration.isHeld()) {
       // The guest stands still until libvirt has asked for its last disk, so no I/O may delay that.
@@ -820,7 +820,7 @@ final class GuestHolder {
       saveMemo();
     }
     boolean isRecorded = recordWriter(needs);
-    if (role == Role.OFFERING) {
+    if (role == Role.SHARING) {
       releaseWhatIsTaken(needs);
     } else if (role == Role.OWNER && migration.isHeld()) {
       takeOverWhatIsLeft(needs).ifPresent(failures::add);
@@ -899,10 +899,10 @@ final class GuestHolder {
    * @return false if something has to be tried again
    */
   private boolean giveUpUnneeded(GuestNeeds needs, Role role) throws LeaseFailure {
-    if (role == Role.OFFERING || role == Role.YIELDING) {
+    if (role == Role.SHARING || role == Role.YIELDING) {
       boolean _ = recordWriter(needs);
       memory.beforeHandover(
-          role == Role.OFFERING ? StaleMemory.Kind.OFFERED : StaleMemory.Kind.YIELDED,
+          role == Role.SHARING ? StaleMemory.Kind.OFFERED : StaleMemory.Kind.YIELDED,
           ownLeases(needs));
       saveMemoOrFail();
     }
@@ -918,7 +918,7 @@ final class GuestHolder {
       boolean isOwn = need.mode() == HoldMode.EXCLUSIVE;
       if (isOwn && role == Role.YIELDING) {
         unneeded.add(need.id());
-      } else if (held.holds(need.id(), HoldMode.EXCLUSIVE) && (!isOwn || role == Role.OFFERING)) {
+      } else if (held.holds(need.id(), HoldMode.EXCLUSIVE) && (!isOwn || role == Role.SHARING)) {
         tooStrong.add(need.id());
       }
     }
@@ -954,7 +954,7 @@ final class GuestHolder {
   }
 
   /**
-   * Releases the offered leases that the destination of the migration shares by now. The
+   * Releases the handed-over leases that the destination of the migration shares by now. The
    * destination takes its shares only when this process has made its images inactive. Only the
    * destination's holder note proves a share, because its mark may still be retracted.
    */

@@ -60,7 +60,8 @@ final class GuestLeases {
    *     join is awaited, too
    * @param sameGuest for how long to wait for another process of this guest to give a lease up
    * @param inherited the leases of the guest's previous process, which are to be adopted
-   * @param shareIsEnough whether a lease that the source of a migration offers is taken as it is
+   * @param shareIsEnough whether a lease that the source of a migration hands over is taken as it
+   *     is
    */
   record Terms(
       Check check,
@@ -83,7 +84,7 @@ final class GuestLeases {
     }
 
     Terms withShareEnough(boolean enough) {
-      AcquireOptions taking = enough ? options.with(Choice.OFFERED) : options;
+      AcquireOptions taking = enough ? options.with(Choice.HANDOVER) : options;
       return new Terms(check, taking, sameGuest, inherited, enough);
     }
 
@@ -221,7 +222,7 @@ final class GuestLeases {
 
   /**
    * Gives the process the leases of all these images and lease elements, or of none. Only shares
-   * that a migration has offered are kept after a failure.
+   * that a migration has handed over are kept after a failure.
    */
   void take(Collection<Wanted> things, Terms terms) throws LeaseFailure {
     Map<Wanted, List<Need>> planned = plan(things, terms);

@@ -25,7 +25,7 @@ final class Handover {
     /** The guest is migrating to this process, whose images are inactive. It takes no lease. */
     ARRIVING,
     /** The CPUs are stopped for a destination with Leasehold. The leases are shared with it. */
-    OFFERING,
+    SHARING,
     /**
      * The CPUs are stopped for a destination with libvirt's sanlock plugin, which needs the leases
      * to be free.
@@ -49,7 +49,7 @@ final class Handover {
    */
   private boolean hadDestination;
 
-  private boolean wasOffered;
+  private boolean wasShared;
   private boolean cpusStart;
 
   /** The status file that still says "running" although the CPUs have stopped. */
@@ -95,7 +95,7 @@ final class Handover {
     if (migration.filter(status.job()::isSame).isEmpty()) {
       migration = Optional.of(status.job());
       hadDestination = false;
-      wasOffered = false;
+      wasShared = false;
       cpusStart = false;
       outdated = Optional.empty();
     }
@@ -124,9 +124,9 @@ final class Handover {
     if (cpusStart || !hasBegun || (status.isRunning() && !justStopped)) {
       return Role.OWNER;
     }
-    wasOffered |= hadDestination || sharesOwnDisk;
-    if (wasOffered) {
-      return Role.OFFERING;
+    wasShared |= hadDestination || sharesOwnDisk;
+    if (wasShared) {
+      return Role.SHARING;
     }
     if (answer.isEmpty()) {
       return Role.UNDECIDED;

@@ -173,7 +173,7 @@ final class HeldLeases {
   }
 
   /**
-   * Acquires all of these leases or none. Only the shares that a migration has offered are kept
+   * Acquires all of these leases or none. Only the shares that a migration has handed over are kept
    * after a refusal, because their source may have left them by then.
    *
    * @param sameGuest for how long to try again while another process of this guest has one of them
@@ -191,7 +191,7 @@ final class HeldLeases {
         first.isPresent()
             ? acquireAfter(first.get(), requests, options, sameGuest)
             : acquireTogether(requests, options, sameGuest);
-    if (refusal.isPresent() && !options.choices().contains(Choice.OFFERED)) {
+    if (refusal.isPresent() && !options.choices().contains(Choice.HANDOVER)) {
       release(fresh.stream().filter(lease -> mode(lease).isPresent()).toList());
     }
     return refusal;

@@ -50,7 +50,7 @@ final class StaleMemory {
 
   /** How a gap began, which decides what can close it. */
   enum Kind {
-    /** The source of a migration shares the lease with the destination. */
+    /** The source of a migration shares the lease with the destination. Journals hold this name. */
     OFFERED,
     /** The source of a migration has released the lease. */
     YIELDED,
@@ -140,7 +140,7 @@ final class StaleMemory {
   }
 
   /**
-   * Opens the gaps of a source, before it offers or yields its leases. Reads nothing if the process
+   * Opens the gaps of a source, before it shares or yields its leases. Reads nothing if the process
    * has recorded itself as the last writer, because the guest may be waiting for the switch-over.
    */
   void beforeHandover(Kind kind, List<Need> own) throws LeaseFailure {
@@ -232,7 +232,7 @@ final class StaleMemory {
 
   /**
    * Whether a lease shows that no other process can have run during a gap. Every acquisition uses
-   * up a version, except that an offered share only leaves a later version in its host's dblock. A
+   * up a version, except that a handover share only leaves a later version in its host's dblock. A
    * failed acquisition may use up a version, too, so the dblocks decide where they can.
    *
    * @param version the version in which the process holds the lease now

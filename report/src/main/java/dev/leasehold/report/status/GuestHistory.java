@@ -41,6 +41,6 @@ public record GuestHistory(
         Stream.of(record.uuid().toString(), record.run().machine())
             .flatMap(what -> policies.apply(what).pauseAt(now).stream())
             .max(Comparator.naturalOrder()),
-        record.guest().unfit().map(UnfitReason::message));
+        record.guest().unfitReason().map(UnfitReason::message));
   }
 }

@@ -77,7 +77,7 @@ public final class ReportMaker {
    */
   public HostStatus current(HostKnowledge host, boolean readsLeases) {
     long now = clock.bootNanos();
-    if (!isPageDue(now) || !host.mayRead()) {
+    if (!claimPageRefresh(now) || !host.mayRead()) {
       return new HostStatus(host, scanner, mode, clock);
     }
     readHosts(host, now);
@@ -106,7 +106,7 @@ public final class ReportMaker {
     }
   }
 
-  private synchronized boolean isPageDue(long now) {
+  private synchronized boolean claimPageRefresh(long now) {
     boolean isDue = now - pageRefreshedAt >= PAGE_REFRESH.toNanos();
     if (isDue) {
       pageRefreshedAt = now;

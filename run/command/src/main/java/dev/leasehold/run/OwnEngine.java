@@ -118,7 +118,7 @@ record OwnEngine(
       releaseClaim(last);
     }
     if (!isLost.getAsBoolean() && records.isClean(last)) {
-      entry.hasLeft();
+      entry.noteFreedHostId();
     }
   }
 

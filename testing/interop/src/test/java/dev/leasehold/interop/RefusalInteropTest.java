@@ -136,8 +136,8 @@ class RefusalInteropTest {
     LeaseFile lease = resource("offered");
     theirs.acquire(lease, false);
     theirs.convert(lease, true);
-    AcquireOptions offered = AcquireOptions.DEFAULT.with(AcquireOptions.Choice.OFFERED);
-    assertThat(ours.acquire(OurHost.request(lease, true), offered))
+    AcquireOptions handedOver = AcquireOptions.DEFAULT.with(AcquireOptions.Choice.HANDOVER);
+    assertThat(ours.acquire(OurHost.request(lease, true), handedOver))
         .as("a ballot would have made version 2")
         .isInstanceOfSatisfying(
             AcquireResult.Granted.class,

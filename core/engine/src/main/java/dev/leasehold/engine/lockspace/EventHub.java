@@ -58,7 +58,7 @@ final class EventHub {
    */
   int deliver(ReceivedEvent event) {
 
-    return (int) subscriptions.stream().filter(subscription -> !subscription.offer(event)).count();
+    return (int) subscriptions.stream().filter(subscription -> !subscription.tryAdd(event)).count();
   }
 
   /** Ends all subscriptions: the lockspace is gone. */
@@ -79,7 +79,7 @@ final class EventHub {
     }
 
     /** Queues an event. Returns false if the queue was full, which ends the subscription. */
-    boolean offer(ReceivedEvent event) {
+    boolean tryAdd(ReceivedEvent event) {
       boolean tooSlow;
       synchronized (this) {
         if (ended) {

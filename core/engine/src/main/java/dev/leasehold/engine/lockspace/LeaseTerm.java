@@ -49,7 +49,7 @@ final class LeaseTerm implements RenewalTerms {
    *
    * @param terms empty for none
    */
-  record Offer(boolean hasLeaseholdFormat, Optional<OutageTerms> terms) {}
+  record RenewalFormat(boolean hasLeaseholdFormat, Optional<OutageTerms> terms) {}
 
   /** One round of questions: the same question, sent to all witnesses. */
   private record Round(long nonce, long sentAt, Duration length) {}
@@ -75,7 +75,7 @@ final class LeaseTerm implements RenewalTerms {
    * How the next renewals are to be written; empty while the record is to keep the format and terms
    * that it has.
    */
-  private Optional<Offer> offer = Optional.empty();
+  private Optional<RenewalFormat> nextFormat = Optional.empty();
 
   /**
    * Whether this daemon has read or written its delta lease on the storage. From then on the terms
@@ -123,20 +123,20 @@ final class LeaseTerm implements RenewalTerms {
 
   /** The terms that may be on the disk now or after the next renewal, at their strictest. */
   synchronized Optional<OutageTerms> possible() {
-    return offer.map(next -> OutageTerms.strictest(counted, next.terms())).orElse(counted);
+    return nextFormat.map(next -> OutageTerms.strictest(counted, next.terms())).orElse(counted);
   }
 
   /**
    * Sets how the next renewals are written. The witness notes on this host's local disk must
    * already allow for that.
    */
-  synchronized void offer(Offer next) {
-    offer = Optional.of(next);
+  synchronized void setNextFormat(RenewalFormat next) {
+    nextFormat = Optional.of(next);
   }
 
   /** Whether the next renewal is going to be written in this way. */
-  synchronized boolean offers(Offer next) {
-    return offer.equals(Optional.of(next));
+  synchronized boolean isNextFormat(RenewalFormat next) {
+    return nextFormat.equals(Optional.of(next));
   }
 
   @Override
@@ -150,7 +150,8 @@ final class LeaseTerm implements RenewalTerms {
    */
   @Override
   public synchronized LeaderRecord state(LeaderRecord renewal, long bootNanos) {
-    Offer next = offer.orElse(new Offer(renewal.hasLeaseholdFormat(), renewal.outageTerms()));
+    RenewalFormat next =
+        nextFormat.orElse(new RenewalFormat(renewal.hasLeaseholdFormat(), renewal.outageTerms()));
     // The short time is lowered only in steps, so that no record states an earlier end than the
     // watchdog was told.
     int granted = timing.shortTimeFor(Duration.ofNanos(Math.max(0, end - bootNanos)));
@@ -158,7 +159,7 @@ final class LeaseTerm implements RenewalTerms {
         && renewal.hasLeaseholdFormat()
         && granted > timing.renewalFail().toSeconds()) {
       // A record without terms is good for only 8N, so the terms cannot end yet.
-      next = new Offer(true, Optional.of(new OutageTerms(granted, granted, Set.of())));
+      next = new RenewalFormat(true, Optional.of(new OutageTerms(granted, granted, Set.of())));
     }
     Optional<OutageTerms> terms =
         next.terms().map(it -> it.withShortTime(Math.max(it.shortTime(), granted)));

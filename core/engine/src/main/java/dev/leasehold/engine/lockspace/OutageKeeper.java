@@ -4,7 +4,7 @@ package dev.leasehold.engine.lockspace;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LockspaceState;
-import dev.leasehold.engine.lockspace.LeaseTerm.Offer;
+import dev.leasehold.engine.lockspace.LeaseTerm.RenewalFormat;
 import dev.leasehold.engine.outage.OutagePolicy;
 import dev.leasehold.engine.outage.OutagePort;
 import dev.leasehold.engine.outage.OutageView;
@@ -210,9 +210,9 @@ final class OutageKeeper {
       // lockspace's format, because the other hosts can state terms only when all records are
       // converted.
       if (term.counted().isEmpty()) {
-        term.offer(new Offer(hasLeaseholdFormat, Optional.empty()));
+        term.setNextFormat(new RenewalFormat(hasLeaseholdFormat, Optional.empty()));
       }
-    } else if (desiredOffer().filter(offer -> !term.offers(offer)).isPresent()) {
+    } else if (desiredFormat().filter(format -> !term.isNextFormat(format)).isPresent()) {
       long seen = notesDone.version();
       notesDue.raise();
       boolean _ = notesDone.await(seen, NOTES_TIMEOUT);
@@ -559,10 +559,10 @@ final class OutageKeeper {
       return;
     }
     policy().ifPresent(policy -> witness.announced(policy.isAnnounced()));
-    Optional<Offer> offer = desiredOffer();
+    Optional<RenewalFormat> format = desiredFormat();
     Optional<OutageTerms> possible = term.possible();
     Optional<OutageTerms> terms =
-        offer.map(next -> OutageTerms.strictest(possible, next.terms())).orElse(possible);
+        format.map(next -> OutageTerms.strictest(possible, next.terms())).orElse(possible);
     Set<Long> parting = witness.parting();
     WitnessNotes notes =
         new WitnessNotes(
@@ -580,7 +580,7 @@ final class OutageKeeper {
         saved = Optional.of(notes);
       }
       witness.noted(parting);
-      offer.ifPresent(term::offer);
+      format.ifPresent(term::setNextFormat);
       fault = Optional.empty();
     } catch (IOException e) {
       fault = Optional.of(String.valueOf(e.getMessage()));
@@ -651,23 +651,23 @@ final class OutageKeeper {
   }
 
   /** How the next renewal should be written; empty while that cannot be known. */
-  private Optional<Offer> desiredOffer() {
-    return policy().filter(_ -> hasScanned && !term.isFrozen()).map(this::offerBy);
+  private Optional<RenewalFormat> desiredFormat() {
+    return policy().filter(_ -> hasScanned && !term.isFrozen()).map(this::formatBy);
   }
 
-  private Offer offerBy(OutagePolicy policy) {
+  private RenewalFormat formatBy(OutagePolicy policy) {
     if (!policy.leaseholdFormat().orElse(hasLeaseholdFormat)) {
       // The format goes back to sanlock's, which lets sanlock's daemon in, only when no host relies
       // on outage terms any more.
       boolean isReliedOn =
           term.counted().isPresent() || !membersWith(LeaderRecord::mayBeProlonged).isEmpty();
-      return new Offer(hasLeaseholdFormat && isReliedOn, Optional.empty());
+      return new RenewalFormat(hasLeaseholdFormat && isReliedOn, Optional.empty());
     }
     Duration usual = lockspace.timing().renewalFail();
     Duration wished = OutagePolicy.shortTime(policy.isolation(), lockspace.timing());
     boolean needsTerms = policy.tolerance().isPositive() || wished.compareTo(usual) > 0;
     if (!hasLeaseholdFormat || !unconverted.isEmpty() || !needsTerms) {
-      return new Offer(true, Optional.empty());
+      return new RenewalFormat(true, Optional.empty());
     }
 
     Set<Long> witnesses = policy.isAnnounced() ? Set.of() : chooseWitnesses();
@@ -681,7 +681,7 @@ final class OutageKeeper {
     Duration longTime = longer(policy.tolerance().plus(usual), shortTime);
     OutageTerms terms =
         new OutageTerms((int) shortTime.toSeconds(), (int) longTime.toSeconds(), witnesses);
-    return new Offer(true, Optional.of(terms.fitting()));
+    return new RenewalFormat(true, Optional.of(terms.fitting()));
   }
 
   /**

@@ -47,7 +47,7 @@ record AcquireCommand(
     while (true) {
       AcquireResult result = attempt(holder.get(), request, deadline, doubtful);
       if (!(result instanceof AcquireResult.Refused refused)
-          || !shouldRetryAfterPause(id, refused.refusal(), request, deadline)) {
+          || !awaitRetry(id, refused.refusal(), request, deadline)) {
         return result;
       }
       doubtful = refused.refusal().index();
@@ -55,7 +55,7 @@ record AcquireCommand(
   }
 
   /** Decides whether to try a refused acquisition again, and if so, waits a moment first. */
-  private boolean shouldRetryAfterPause(
+  private boolean awaitRetry(
       HolderId holder, Refusal refusal, AcquireRequest request, long deadline) {
     if (request.options().maxWait().isEmpty()
         || !refusal.code().isInUse()

@@ -46,7 +46,7 @@ public record AcquireOptions(
      * The owners are expected to convert the leases to shared mode, as the source of a migration
      * does. A shared acquisition then takes one write, and gives the lease no new version.
      */
-    OFFERED
+    HANDOVER
   }
 
   /** The default options: wait only for dead owners, as sanlock does. */

@@ -82,16 +82,17 @@ record HolderNotes(EngineContext context) {
   private HolderNote note(Resource resource, Resource.InUse lease, HolderSnapshot holder) {
     PaxosHold hold = lease.hold();
     boolean shared = hold.mode() == HoldMode.SHARED;
-    // An offered share has the version that its conversion will get. Of two notes with the same
+    // A handover share has the version that its conversion will get. Of two notes with the same
     // time and version, readers take the shared one for the newer, so it is dated a second back.
-    boolean isOffered = shared && hold.dblock().bal() == 0 && hold.dblock().lver() > hold.lver();
+    boolean isHandoverShare =
+        shared && hold.dblock().bal() == 0 && hold.dblock().lver() > hold.lver();
     return new HolderNote(
         shared,
         holder.label().guest(),
         resource.member().hostId(),
         resource.member().member().generation(),
         shared ? hold.dblock().lver() : hold.lver(),
-        Math.max(0, lease.since().getEpochSecond() - (isOffered ? 1 : 0)),
+        Math.max(0, lease.since().getEpochSecond() - (isHandoverShare ? 1 : 0)),
         holder.process().pid(),
         Math.max(0, holder.process().startTicks()),
         holder.label().name(),

@@ -161,7 +161,7 @@ record LeaseAcquirer(
         .with(Term.SHARED_RETRIES, context.config().get(Setting.SHARED_RETRIES))
         .with(Term.EXPECTED_NUM_HOSTS, request.create().isPresent() ? CreatePolicy.SMALL : 0)
         .with(Term.LVB, options.has(Choice.LVB) ? 1 : 0)
-        .with(Term.OFFERED, options.has(Choice.OFFERED) ? 1 : 0)
+        .with(Term.HANDOVER, options.has(Choice.HANDOVER) ? 1 : 0)
         .with(Term.OWNER_NO_WAIT, noWait)
         .with(Term.CENSUS, noWait);
   }

@@ -411,14 +411,14 @@ final class Resource {
   }
 
   /** Records a new lease file that may still appear and name us as its owner; null for none. */
-  void mayAppear(LeaseFiles.@Nullable Expected file) {
+  void expectLateFile(LeaseFiles.@Nullable Expected file) {
     synchronized (lock) {
       require("made", ResourceState.ACQUIRING);
       latePublication = file;
     }
   }
 
-  /** The lease file that may still appear; see {@link #mayAppear}. */
+  /** The lease file that may still appear; see {@link #expectLateFile}. */
   Optional<LeaseFiles.Expected> latePublication() {
     return Optional.ofNullable(latePublication);
   }

@@ -239,7 +239,7 @@ record ResumeCommand(
       resource.open().ifPresent(OpenLease::close);
       resource.opened(null);
       if (misses >= MISSES) {
-        isGone(resource, lease);
+        giveUpMissingLease(resource, lease);
         return;
       }
       alive = context.waits().whileAlive(member).sleep(member.timing().io());
@@ -271,7 +271,7 @@ record ResumeCommand(
     };
   }
 
-  private void isGone(Resource resource, LeaseSnapshot lease) {
+  private void giveUpMissingLease(Resource resource, LeaseSnapshot lease) {
     if (lease.granted()) {
       notOurs(resource, "its lease is not there any more");
     } else {

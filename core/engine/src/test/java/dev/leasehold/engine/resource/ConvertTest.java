@@ -158,7 +158,7 @@ class ConvertTest {
   }
 
   @Test
-  void aFailedConversionToSharedIsConvertedBackOnlyIfNobodyHasTakenTheOffer() throws Exception {
+  void aFailedConversionToSharedIsConvertedBackOnlyIfNobodyHasTakenAShare() throws Exception {
     World.run(
         world -> {
           world.format("a");
@@ -171,7 +171,7 @@ class ConvertTest {
           world.storage.once(op -> op.writes(World.path("a"), 0), Fault.EIO);
           fails(ErrorCode.EIO, () -> convert(host, holder, HoldMode.SHARED));
           other.granted(
-              arriving, AcquireOptions.DEFAULT.with(AcquireOptions.Choice.OFFERED), shared("a"));
+              arriving, AcquireOptions.DEFAULT.with(AcquireOptions.Choice.HANDOVER), shared("a"));
           fails(ErrorCode.EAGAIN, () -> convert(host, holder, HoldMode.EXCLUSIVE));
           other.release(arriving, "a");
           convert(host, holder, HoldMode.EXCLUSIVE);

@@ -221,7 +221,7 @@ class ResumeCommandTest {
   }
 
   @Test
-  void anOfferedShareThatWasNotCheckedIsRetracted() throws Exception {
+  void aHandoverShareThatWasNotCheckedIsRetracted() throws Exception {
     World.run(
         world -> {
           world.format("a");
@@ -230,7 +230,7 @@ class ResumeCommandTest {
           other.granted(other.holder(20), shared("a"));
           HolderId guest = first.holder(10);
           Runnable rewind = killWhen(world, first, () -> world.sector("a", 1).mode().isShared());
-          first.granted(guest, AcquireOptions.DEFAULT.with(Choice.OFFERED), shared("a"));
+          first.granted(guest, AcquireOptions.DEFAULT.with(Choice.HANDOVER), shared("a"));
           rewind.run();
           assertThat(world.sector("a", 1).mode().isShared()).isTrue();
           FakeHost next = first.next();

@@ -225,7 +225,7 @@ public final class Writer implements AutoCloseable {
               file ->
                   !now.contains(file.getKey())
                       && found.wouldShow(file.getKey())
-                      && isForgotten(file.getValue()));
+                      && noteMissing(file.getValue()));
       if (files.entrySet().stream().anyMatch(Writer::toBeOpened)) {
         work();
       }
@@ -233,10 +233,10 @@ public final class Writer implements AutoCloseable {
   }
 
   /**
-   * Whether to forget a file that is no longer open. It may have a request in flight, so it counts
-   * until the next scan.
+   * Notes that a file is no longer open, and returns whether to forget it. It may have a request in
+   * flight, so it counts until the next scan.
    */
-  private boolean isForgotten(Watched file) {
+  private boolean noteMissing(Watched file) {
     file.missed++;
     if (file.missed > 1 && file.descriptor >= 0) {
       closeLater(file.descriptor); // Closing may hang, and the scanning thread must not.

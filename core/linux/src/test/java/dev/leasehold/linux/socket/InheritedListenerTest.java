@@ -73,7 +73,7 @@ class InheritedListenerTest {
       try (UnixSockets sockets = new UnixSockets();
           StreamListener listener =
               sockets.inheritedListener(
-                  HandedOver.of(System.getenv(), ProcessHandle.current().pid())
+                  InheritedDescriptors.of(System.getenv(), ProcessHandle.current().pid())
                       .takeUnnamed()
                       .orElseThrow());
           StreamConnection client = listener.accept()) {

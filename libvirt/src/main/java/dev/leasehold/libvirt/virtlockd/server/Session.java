@@ -55,7 +55,7 @@ final class Session implements RpcConversation.Calls {
     try {
       return switch (call) {
         case LockCall.Register owner when owner.id() != 0 -> register(owner);
-        case LockCall.CreateLockspace(String path) -> mayExist(path);
+        case LockCall.CreateLockspace(String path) -> acceptLockspace(path);
         case LockCall.Restrict _ when guest.isPresent() -> restrict(guest.get());
         case LockCall.AcquireResource wanted when guest.isPresent() -> acquire(guest.get(), wanted);
         case LockCall.ReleaseResource gone when guest.isPresent() -> release(guest.get(), gone);
@@ -80,7 +80,7 @@ final class Session implements RpcConversation.Calls {
    * Accepts any lockspace, so that libvirt starts. No lease is granted in such a directory, so it
    * need not exist.
    */
-  private Optional<RpcError> mayExist(String lockspace) {
+  private Optional<RpcError> acceptLockspace(String lockspace) {
     if (!lockspace.isEmpty()) {
       log.warn(
           "libvirt is configured to lock in the directory "

@@ -412,7 +412,7 @@ class LeasesOfProcessesTest {
   }
 
   @Test
-  void theSourceOffersItsLeasesToTheDestinationAndToNobodyElse() throws Exception {
+  void theSourceSharesItsLeasesWithTheDestinationAndWithNobodyElse() throws Exception {
     String disk = "/srv/moves";
     Qemu source = Qemu.on(one, "moves").boot(disk);
     Qemu destination = destination("moves", disk);

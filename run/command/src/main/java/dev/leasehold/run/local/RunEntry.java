@@ -96,7 +96,7 @@ public final class RunEntry implements AutoCloseable {
   }
 
   /** Records, in memory only, that the run has freed its host id. */
-  public synchronized void hasLeft() {
+  public synchronized void noteFreedHostId() {
     run = run.claiming(0);
   }
 

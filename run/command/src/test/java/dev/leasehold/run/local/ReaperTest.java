@@ -179,7 +179,7 @@ class ReaperTest {
     try (RunEntry entry = runs.enter(dead())) {
       assertLeftAlone();
       assertThat(runs.all()).containsExactly(entry.run());
-      entry.hasLeft();
+      entry.noteFreedHostId();
     }
     assertThat(journal).isEmptyDirectory();
   }

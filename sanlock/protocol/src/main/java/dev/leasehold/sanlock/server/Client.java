@@ -43,10 +43,10 @@ final class Client {
   }
 
   /**
-   * Whether a refusal differs from the previous one. A waiting client asks every second, which must
-   * not fill the log.
+   * Remembers a refusal, and returns whether it differs from the previous one. A waiting client
+   * asks every second, which must not fill the log.
    */
-  boolean isNewRefusal(String message) {
+  boolean noteRefusal(String message) {
     boolean same = refusal.equals(message);
     refusal = message;
     return !same;

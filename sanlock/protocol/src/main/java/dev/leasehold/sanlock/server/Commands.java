@@ -173,7 +173,7 @@ final class Commands {
       String user = Account.name(client.peer().uid());
       throw ErrorCode.EPERM.fault(
           ("user %s has read-only access; to let that user change everything and hold leases, add"
-               + " the line \"operator = %s\" to /etc/sanlock/sanlock.conf and restart the daemon")
+                  + " the line \"operator = %s\" to /etc/sanlock/sanlock.conf and restart the daemon")
               .formatted(user, user));
     }
   }
@@ -191,7 +191,7 @@ final class Commands {
     usual |= e.code() == ErrorCode.ENOENT || e.code() == ErrorCode.EINPROGRESS;
     String message = command + ": " + e.getMessage();
     System.Logger.Level level = denied ? WARNING : INFO;
-    context.log(usual || !client.isNewRefusal(message) ? DEBUG : level, client, message);
+    context.log(usual || !client.noteRefusal(message) ? DEBUG : level, client, message);
     return switch (command) {
       case REGISTER, SHUTDOWN -> Answer.Reply.NO_REPLY; // Clients read no reply to these commands.
       default -> errorReply(command, request, e.code());

@@ -46,12 +46,12 @@ final class EventConnections {
 
     /** Ends the subscription if the client wants no more events. Does not wait. */
     synchronized void poll() {
-      if (!client.registered() && hasUnsubscribed()) {
+      if (!client.registered() && readUnsubscription()) {
         subscription.close();
       }
     }
 
-    private boolean hasUnsubscribed() {
+    private boolean readUnsubscription() {
       try {
         int got = client.connection().readNow(notice, received, NOTICE - received);
         received += Math.max(0, got);

@@ -76,7 +76,7 @@ final class Fencing {
     } catch (LeaseException e) {
       machine.log("not fenced: " + e.code() + " " + e.getMessage());
       if (e.code() == ErrorCode.AIO_TIMEOUT) {
-        other.wasFenced(); // the write that frees the record may have landed anyway
+        other.noteFencing(); // the write that frees the record may have landed anyway
       }
     }
   }
@@ -85,7 +85,7 @@ final class Fencing {
     machine.log(other + ": " + step);
     if (step != Step.MARKED) {
       machine.world().count("FREED_BY_FENCING");
-      other.wasFenced();
+      other.noteFencing();
     }
   }
 }

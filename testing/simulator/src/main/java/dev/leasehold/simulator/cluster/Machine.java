@@ -183,7 +183,7 @@ final class Machine {
    * still running, it cannot learn that while its storage does not answer or it has no daemon
    * (docs/internals/safety.md).
    */
-  void wasFenced() {
+  void noteFencing() {
     if (up && (daemon == null || !healthy())) {
       fencedAt = world.scheduler().now();
     }

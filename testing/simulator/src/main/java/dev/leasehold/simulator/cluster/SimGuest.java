@@ -254,7 +254,7 @@ final class SimGuest {
     if (dice.chance(0.1) && world.plan().has(Fault.DAEMON_KILL)) {
       world.scheduler().after(moment(), () -> Nemesis.killDaemon(machine));
     }
-    if (!take(client, List.of(resource), () -> client.acquireOffered(resource))) {
+    if (!take(client, List.of(resource), () -> client.acquireInHandover(resource))) {
       return false;
     }
     world.count(Fault.HANDOVER.name());

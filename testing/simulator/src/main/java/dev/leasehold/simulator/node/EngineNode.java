@@ -274,10 +274,10 @@ public final class EngineNode implements Node {
     }
 
     @Override
-    public List<Grant> acquireOffered(String resource) throws NodeException {
+    public List<Grant> acquireInHandover(String resource) throws NodeException {
       return submit(
           List.of(LeaseRequest.of(location(resource), HoldMode.SHARED).forDisk(resource)),
-          acquireOptions().with(AcquireOptions.Choice.OFFERED));
+          acquireOptions().with(AcquireOptions.Choice.HANDOVER));
     }
 
     private List<Grant> submit(List<LeaseRequest> requests, AcquireOptions how)

@@ -129,11 +129,11 @@ public interface Node {
 
     /**
      * Takes a share as the destination of a migration does: without a ballot, if the daemon can do
-     * that and the owner offers the lease.
+     * that and the owner hands the lease over.
      *
      * @throws NodeException if the lease was not acquired
      */
-    default List<Grant> acquireOffered(String resource) throws NodeException {
+    default List<Grant> acquireInHandover(String resource) throws NodeException {
       return acquire(List.of(new WantedLease(resource, true, false)), Duration.ZERO);
     }
 

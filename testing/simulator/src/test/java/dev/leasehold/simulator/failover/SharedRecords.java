@@ -336,7 +336,7 @@ final class SharedRecords implements GuestRecords {
             record.run().pid(),
             record.run().end() + (record.run().isArrival() ? " of an arrival" : ""),
             record.leases().stream().map(RecordedLease::lver).toList(),
-            record.tried(),
+            record.hasRestartAttempt(),
             record.starter().map(Member::toString).orElse("none"),
             record
                 .firmware()

@@ -110,7 +110,7 @@ record SimGuestProcess(
   }
 
   @Override
-  public List<String> below() {
+  public List<String> backingImages() {
     return List.of();
   }
 

@@ -267,7 +267,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     }
   }
 
-  /** Stops the CPUs of the source of a migration, which then offers its leases. */
+  /** Stops the CPUs of the source of a migration, which then shares its leases. */
   private static void switchOver(Qemu source) {
     SimDaemon from = source.host().daemon().orElseThrow();
     source.enter(Qemu.Phase.LEAVING);
@@ -289,7 +289,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     acquire(
         qemu,
         HoldMode.SHARED,
-        AcquireOptions.DEFAULT.with(AcquireOptions.Choice.OFFERED).waitingUpTo(HANDOVER));
+        AcquireOptions.DEFAULT.with(AcquireOptions.Choice.HANDOVER).waitingUpTo(HANDOVER));
     // This check stands for the migration lease, which keeps other starts off the disks.
     if (!guest.lastRun().equals(Optional.of(source))) {
       throw new IOException("the guest has been started elsewhere");
@@ -713,7 +713,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     StartDeadline deadline = new StartDeadline(waited::get, () -> false, () -> 0);
     Duration poll = Duration.ofSeconds(10);
     while (waited.get() < needed.toNanos()) {
-      if (deadline.isOver()) {
+      if (deadline.pollForHang()) {
         throw LibvirtException.unanswered("libvirt has not answered");
       }
       daemon.tasks().sleep(poll);

@@ -345,7 +345,7 @@ final class SimMoves implements GuestMoves {
   @Override
   public Optional<String> obstacleToFetch(RecordWithArchive kept, boolean isItsHostAlive) {
     awaitDisks(world.guest(kept.record().uuid()));
-    String bound = kept.record().guest().bound();
+    String bound = kept.record().guest().hostBinding();
     return SimArchive.of(kept.archive(), world).defined().isEmpty()
         ? Optional.of("it has no persistent definition")
         : Optional.of("it has " + bound).filter(_ -> !bound.isEmpty());

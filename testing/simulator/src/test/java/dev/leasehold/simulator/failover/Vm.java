@@ -369,7 +369,7 @@ final class Vm {
     Home.MovePolicies policies = world.records().policiesOfMove(before);
     // A start by hand after an attempted restart completes that failover.
     boolean isByPerson =
-        how.equals(Optional.of(Start.RESTART)) || before.tried()
+        how.equals(Optional.of(Start.RESTART)) || before.hasRestartAttempt()
             ? before.run().end() == End.DRAINED && before.destination().equals(Optional.of(host))
             : how.isPresent();
     boolean hasMoved = !before.run().host().equals(host);
@@ -681,7 +681,7 @@ final class Vm {
     if (!qemu.isRecorded()) {
       return disks.stream().allMatch(disk -> isFree(disk));
     }
-    Optional<GuestRecord> record = stored().filter(it -> qemu.isOf(it) && !it.tried());
+    Optional<GuestRecord> record = stored().filter(it -> qemu.isOf(it) && !it.hasRestartAttempt());
     return record.isPresent()
         && (record.get().run().end() == End.ON_PURPOSE || disks.stream().anyMatch(this::isFree));
   }

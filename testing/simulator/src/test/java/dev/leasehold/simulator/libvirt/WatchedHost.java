@@ -32,7 +32,7 @@ final class WatchedHost implements GuestWatch.WatchPort {
 
   /** Starts the guest, and tells the watch of its process as the daemon does. */
   void boot() {
-    watch.hasNewProcess(ModelLibvirt.NAME);
+    watch.forgetLastProcess(ModelLibvirt.NAME);
     ending = Optional.empty();
     libvirt.boot();
   }

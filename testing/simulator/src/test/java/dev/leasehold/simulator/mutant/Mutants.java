@@ -359,12 +359,12 @@ final class Mutants {
                     + " last, unresponsive);",
                 "return true;")
             .causing("two-holders"),
-        Mutant.of("an offered share is not checked after its mark")
+        Mutant.of("a handover share is not checked after its mark")
             .patch(
                 "lease",
-                "OfferedShare",
-                "!disks.series(() -> markAndCheck(offer))",
-                "!disks.series(() -> markAndCheck(offer) || true)")
+                "HandoverShare",
+                "!disks.series(() -> markAndCheck(version))",
+                "!disks.series(() -> markAndCheck(version) || true)")
             .with(HANDOVER, SLOW_IO)
             .from(11)
             .causing("two-holders"),

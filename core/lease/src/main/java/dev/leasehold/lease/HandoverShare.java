@@ -16,19 +16,19 @@ import java.util.Optional;
 
 /**
  * Takes a share of a lease with one write instead of five, if the owner of the lease's newest
- * version <i>offers</i> it: that owner has marked its sector as released and shared. A migrating
- * guest stands still for this write (docs/tla/Handover.tla).
+ * version <i>hands it over</i>: that owner has marked its sector as released and shared. A
+ * migrating guest stands still for this write (docs/tla/Handover.tla).
  *
- * <p>No ballot is needed, because nobody holds an offered lease exclusively. Any host that wants
- * to, with sanlock too, first writes a dblock for a later version and then reads the shared marks.
- * This host first writes its mark and then reads the dblocks. So at least one of the two hosts sees
- * the other, and gives way.
+ * <p>No ballot is needed, because nobody holds such a lease exclusively. Any host that wants to,
+ * with sanlock too, first writes a dblock for a later version and then reads the shared marks. This
+ * host first writes its mark and then reads the dblocks. So at least one of the two hosts sees the
+ * other, and gives way.
  *
  * <p>The lease keeps its version. The mark is written together with the first phase of a ballot
  * that is never continued, and that dblock still shows after the release that this host has had the
  * lease.
  */
-record OfferedShare(DiskSet disks, LeaseEnvironment env, Pause pause) {
+record HandoverShare(DiskSet disks, LeaseEnvironment env, Pause pause) {
   private static final Duration MIN_POLL = Duration.ofMillis(1);
 
   /** The pause between two polls is this fraction of the time that has been waited so far. */
@@ -36,32 +36,32 @@ record OfferedShare(DiskSet disks, LeaseEnvironment env, Pause pause) {
 
   /**
    * Takes the share. Unless the terms forbid to wait, an exclusive owner has one io timeout to make
-   * its offer.
+   * its handover.
    *
-   * @return empty if the lease is not offered; it must then be acquired by a ballot
+   * @return empty if the lease is not handed over; it must then be acquired by a ballot
    * @throws AcquireException if the lease cannot be read or written
    */
   Optional<PaxosHold> take(AcquireTerms terms) throws AcquireException {
     if (disks.areas().size() > 1 || terms.has(Term.WANTED_LVER) || terms.has(Term.NEW_NUM_HOSTS)) {
       return Optional.empty();
     }
-    Optional<Offer> offer;
+    Optional<SharedVersion> version;
     try {
-      offer = awaitOffer(terms.has(Term.OWNER_NO_WAIT) ? Duration.ZERO : disks.timeout());
+      version = awaitHandover(terms.has(Term.OWNER_NO_WAIT) ? Duration.ZERO : disks.timeout());
     } catch (LeaseException e) {
       throw Acquisition.failed(e);
     }
-    return offer.isPresent() ? accept(offer.get()) : Optional.empty();
+    return version.isPresent() ? accept(version.get()) : Optional.empty();
   }
 
   /**
-   * An offered version of the lease.
+   * A version of the lease that its owner hands over.
    *
    * @param own the dblock that this host writes beside its mark
    */
-  private record Offer(LeaderRecord leader, Dblock own) {}
+  private record SharedVersion(LeaderRecord leader, Dblock own) {}
 
-  private Optional<Offer> awaitOffer(Duration limit) throws LeaseException {
+  private Optional<SharedVersion> awaitHandover(Duration limit) throws LeaseException {
     long begun = env.clock().bootNanos();
     while (true) {
       Sectors found = disks.series(this::readLeaderAndSectors);
@@ -74,9 +74,9 @@ record OfferedShare(DiskSet disks, LeaseEnvironment env, Pause pause) {
           || found.laterBallots() > 0) {
         return Optional.empty();
       }
-      if (found.isOffered()) {
+      if (found.isHandedOver()) {
         long mbal = BallotNumber.above(found.maxMbal(), leader.maxHosts(), hostId);
-        return Optional.of(new Offer(leader, Dblock.phase1(mbal, leader.lver() + 1)));
+        return Optional.of(new SharedVersion(leader, Dblock.phase1(mbal, leader.lver() + 1)));
       }
       Duration waited = Duration.ofNanos(env.clock().bootNanos() - begun);
       if (leader.isFree()
@@ -88,35 +88,36 @@ record OfferedShare(DiskSet disks, LeaseEnvironment env, Pause pause) {
     }
   }
 
-  private Optional<PaxosHold> accept(Offer offer) throws AcquireException {
+  private Optional<PaxosHold> accept(SharedVersion version) throws AcquireException {
     Optional<AcquireHint> _ = disks.takeHint(); // The hint is stale once our dblock changes.
-    PaxosRelease retract = PaxosRelease.retract(disks, offer.own(), ModeBlock.NONE);
+    PaxosRelease retract = PaxosRelease.retract(disks, version.own(), ModeBlock.NONE);
     try {
-      if (!disks.series(() -> markAndCheck(offer))) {
+      if (!disks.series(() -> markAndCheck(version))) {
         retract.run();
         return Optional.empty();
       }
     } catch (LeaseException e) {
       throw Acquisition.takeBack(e, retract);
     }
-    LeaderRecord leader = Acquisition.asFreed(offer.leader(), env);
+    LeaderRecord leader = Acquisition.asFreed(version.leader(), env);
     return Optional.of(
-        new PaxosHold(HoldMode.SHARED, leader, offer.own(), disks.geometry(), offer.own().mbal()));
+        new PaxosHold(
+            HoldMode.SHARED, leader, version.own(), disks.geometry(), version.own().mbal()));
   }
 
   /** Writes this host's mark, and returns whether every later owner is certain to see it. */
-  private boolean markAndCheck(Offer offer) throws LeaseException {
+  private boolean markAndCheck(SharedVersion version) throws LeaseException {
     long hostId = env.member().hostId();
-    HostSector mark = new HostSector(offer.own(), ModeBlock.shared(env.member().generation()));
+    HostSector mark = new HostSector(version.own(), ModeBlock.shared(env.member().generation()));
     DiskSet.Results<LeaseArea> written = disks.writeHostSector(hostId, mark);
     if (!written.faults().isEmpty()) {
       throw written.faults().getFirst();
     }
-    Sectors found = readSectors(offer.leader());
+    Sectors found = readSectors(version.leader());
     // The leader record is read last, because sanlock may erase a dblock once its ballot is won.
     return mark.equals(found.byHost().get(hostId))
         && found.laterBallots() == 1
-        && disks.readLeader().lver() == offer.leader().lver();
+        && disks.readLeader().lver() == version.leader().lver();
   }
 
   /** The used sectors of a lease, and a leader record that was read before them. */
@@ -126,7 +127,7 @@ record OfferedShare(DiskSet disks, LeaseEnvironment env, Pause pause) {
      * Whether the owner shares its version. Its sector says that one write before the leader record
      * is free.
      */
-    boolean isOffered() {
+    boolean isHandedOver() {
       HostSector owners = byHost.get(leader.ownerId());
       return owners != null
           && owners.dblock().lver() == leader.lver()

@@ -16,7 +16,7 @@ import java.util.Optional;
  *
  * @param left the descriptors that nobody has taken yet; the list is mutable
  */
-public record HandedOver(List<Descriptor> left) {
+public record InheritedDescriptors(List<Descriptor> left) {
   private static final int FIRST = 3;
 
   /**
@@ -34,9 +34,10 @@ public record HandedOver(List<Descriptor> left) {
    * @param pid of this process
    * @throws IOException if the variables are invalid, or a descriptor is not open
    */
-  public static HandedOver of(Map<String, String> variables, long pid) throws IOException {
+  public static InheritedDescriptors of(Map<String, String> variables, long pid)
+      throws IOException {
     if (!variables.getOrDefault("LISTEN_PID", "").equals(Long.toString(pid))) {
-      return new HandedOver(new ArrayList<>());
+      return new InheritedDescriptors(new ArrayList<>());
     }
     int count;
     try {
@@ -52,7 +53,7 @@ public record HandedOver(List<Descriptor> left) {
       }
       all.add(new Descriptor(i < names.size() ? names.get(i) : "", FIRST + i));
     }
-    return new HandedOver(all);
+    return new InheritedDescriptors(all);
   }
 
   /** Takes the first descriptor of that name, if there is one. */

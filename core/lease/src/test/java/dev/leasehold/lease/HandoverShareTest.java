@@ -23,10 +23,10 @@ import org.junit.jupiter.api.Test;
  * Host 1 is the destination of a migration, and host 2 is its source, which holds version 1. {@link
  * InterleavingTest} tries the other orders of their transfers.
  */
-class OfferedShareTest {
+class HandoverShareTest {
   private static final AcquireTerms EXCLUSIVE = AcquireTerms.of(HoldMode.EXCLUSIVE);
-  private static final AcquireTerms OFFERED =
-      AcquireTerms.of(HoldMode.SHARED).with(Term.OFFERED, 1);
+  private static final AcquireTerms HANDOVER =
+      AcquireTerms.of(HoldMode.SHARED).with(Term.HANDOVER, 1);
 
   private final Bench bench = new Bench();
   private final Host source = bench.live(2);
@@ -40,17 +40,17 @@ class OfferedShareTest {
     bench.acquire(atSource, source, EXCLUSIVE);
   }
 
-  private void offer() throws AcquireException {
+  private void handOver() throws AcquireException {
     atSource.convertToShared(Optional.empty(), source.pause());
   }
 
   /** Lets the source make only the first of its two writes. */
-  private void offerWithoutFreeingTheLeader() {
+  private void handOverWithoutFreeingTheLeader() {
     source
         .store()
         .fates(
             op -> op.write() && op.offset() == 0 ? TransferOutcome.fails(5) : TransferOutcome.DONE);
-    assertThat(refusal(this::offer)).isEqualTo(ErrorCode.EIO);
+    assertThat(refusal(this::handOver)).isEqualTo(ErrorCode.EIO);
     assertThat(bench.leader().isFree()).isFalse();
   }
 
@@ -59,14 +59,16 @@ class OfferedShareTest {
   }
 
   private PaxosHold take() throws AcquireException {
-    return bench.acquire(atDestination, bench.host, OFFERED);
+    return bench.acquire(atDestination, bench.host, HANDOVER);
   }
 
   private static ErrorCode refusal(ThrowingCallable call) {
     return catchThrowableOfType(AcquireException.class, call).code();
   }
 
-  /** Runs {@code action} when the destination has seen the offer and is about to write its mark. */
+  /**
+   * Runs {@code action} when the destination has seen the handover and is about to write its mark.
+   */
   private void beforeTheMark(ThrowingCallable action) {
     bench
         .host
@@ -88,7 +90,7 @@ class OfferedShareTest {
   @Test
   void needsOneWriteOfEachHost() throws Exception {
     int before = Bench.writes(source).size();
-    offerWithoutFreeingTheLeader();
+    handOverWithoutFreeingTheLeader();
     assertThat(Bench.writes(source).get(before)).endsWith("RELEASED SHARED");
     assertThat(take().lver()).isEqualTo(1);
     assertThat(bench.writes())
@@ -97,16 +99,16 @@ class OfferedShareTest {
   }
 
   @Test
-  void noticesALateOfferSoon() throws Exception {
+  void noticesALateHandoverSoon() throws Exception {
     long begun = bench.world.now();
-    bench.world.later(Duration.ofSeconds(1), this::offerWithoutFreeingTheLeader);
+    bench.world.later(Duration.ofSeconds(1), this::handOverWithoutFreeingTheLeader);
     assertThat(take().lver()).isEqualTo(1);
     assertThat(Duration.ofNanos(bench.world.now() - begun)).isLessThan(Duration.ofMillis(1100));
   }
 
   @Test
   void keepsTheSourceAndRivalsOutUntilItIsReleased() throws Exception {
-    offer();
+    handOver();
     take();
     assertThat(refusal(this::convertBack)).isEqualTo(ErrorCode.EAGAIN);
     atSource.release(ReleaseTerms.PLAIN).attempt();
@@ -118,7 +120,7 @@ class OfferedShareTest {
 
   @Test
   void becomesExclusiveInTheNextVersion() throws Exception {
-    offer();
+    handOver();
     take();
     atSource.release(ReleaseTerms.PLAIN).attempt();
     PaxosHold hold =
@@ -127,7 +129,7 @@ class OfferedShareTest {
   }
 
   @Test
-  void aMarkThatAnExclusiveOwnerHasNotClearedIsNoOffer() {
+  void aMarkThatAnExclusiveOwnerHasNotClearedIsNoHandover() {
     bench.sector(2, bench.sector(2).dblock(), ModeBlock.shared(1));
     assertRefusedWithoutAMark();
     assertThat(bench.writes()).isEmpty();
@@ -135,27 +137,27 @@ class OfferedShareTest {
 
   @Test
   void givesWayToASourceThatHasConvertedBack() throws Exception {
-    offer();
+    handOver();
     beforeTheMark(this::convertBack);
     assertRefusedWithoutAMark();
   }
 
   @Test
   void givesWayToAWinnerWhoseLeaderRecordALateWriteHasSetBack() throws Exception {
-    offer();
-    LeaderRecord offered = bench.leader();
+    handOver();
+    LeaderRecord handedOver = bench.leader();
     beforeTheMark(
         () -> {
           atSource.release(ReleaseTerms.PLAIN).attempt();
           bench.acquire(rival, EXCLUSIVE);
-          bench.leader(offered);
+          bench.leader(handedOver);
         });
     assertRefusedWithoutAMark();
   }
 
   @Test
   void givesWayToAWinnerWhoseDblockWasErased() throws Exception {
-    offer();
+    handOver();
     beforeTheMark(
         () -> {
           convertBack();
@@ -166,14 +168,14 @@ class OfferedShareTest {
 
   @Test
   void holdsABallotIfAReaderComesBetween() throws Exception {
-    offer();
+    handOver();
     beforeTheMark(() -> bench.acquire(rival, AcquireTerms.of(HoldMode.SHARED)));
     assertThat(take().lver()).isEqualTo(3);
   }
 
   @Test
   void neverOverwritesAValueThatItHasAccepted() throws Exception {
-    offer();
+    handOver();
     bench.sector(1, Dblock.phase1(2001, 2).phase2(3, 1, 77), ModeBlock.NONE);
     assertRefusedWithoutAMark();
     assertThat(bench.leader().ownerId()).isEqualTo(3);
@@ -181,7 +183,7 @@ class OfferedShareTest {
 
   @Test
   void retractsAMarkThatLandsLate() throws Exception {
-    offer();
+    handOver();
     TransferOutcome.Late late = new TransferOutcome.Late();
     bench
         .host
@@ -198,7 +200,7 @@ class OfferedShareTest {
 
   @Test
   void aRestartedDaemonDoesNotTakeAStalledSourceForARival() throws Exception {
-    offerWithoutFreeingTheLeader();
+    handOverWithoutFreeingTheLeader();
     take();
     PaxosHold resumed =
         bench.host.lease().resume(HoldMode.SHARED, bench.host.pause()).orElseThrow();

@@ -8,15 +8,15 @@ import java.io.IOException;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-class HandedOverTest {
+class InheritedDescriptorsTest {
 
-  private static HandedOver of(String pid, String count) throws IOException {
-    return HandedOver.of(Map.of("LISTEN_PID", pid, "LISTEN_FDS", count), 1);
+  private static InheritedDescriptors of(String pid, String count) throws IOException {
+    return InheritedDescriptors.of(Map.of("LISTEN_PID", pid, "LISTEN_FDS", count), 1);
   }
 
   @Test
   void nothingIsInheritedThatWasNotMeantForUs() throws Exception {
-    HandedOver none = HandedOver.of(Map.of(), 1);
+    InheritedDescriptors none = InheritedDescriptors.of(Map.of(), 1);
     assertThat(none.takeUnnamed()).isEmpty();
     assertThat(none.takeAll("")).isEmpty();
     assertThat(none.closeRest()).isEmpty();
