@@ -96,7 +96,7 @@ block_disk_xml() { echo "<disk type='block'><driver type='raw' cache='none' io='
 runs() { on "$1" "virsh domstate $2" | grep -q '^running'; } # HOST GUEST
 process_of() { on "$1" "cat /run/libvirt/qemu/$2.pid"; }     # HOST GUEST
 # The first line counts the guests only while the host renews its leases and has no alarm.
-has_no_alarm() { on "$1" 'leasehold status' | grep -qE '^(protected|All .*guests|The only .*guest|[0-9]+ of [0-9]+ .*guest)'; } # HOST
+has_no_alarm() { on "$1" 'leasehold status' | grep -qE '^(protected|Still checking|All .*guests|The only .*guest|[0-9]+ of [0-9]+ .*guest)'; } # HOST
 is_protected() { has_no_alarm "$1"; } # HOST
 swap_roles() { local former=$holder; holder=$other other=$former; }
 

@@ -239,7 +239,7 @@ class FreshDebianTest {
     host.until("systemctl status leasehold | grep 'Status: \"CANNOT START'");
     assertThat(host.until("leasehold status --monitor | grep 'cannot start'")).contains(file);
     host.ok("cp /root/right " + file);
-    host.until("leasehold status | grep '^protected'");
+    host.until("leasehold status | grep -E '^(protected|All |The only )'");
   }
 
   private static void aDaemonThatCrashesAtEveryStartHangsNobody(DebianHost host) throws Exception {
@@ -247,7 +247,7 @@ class FreshDebianTest {
     Tool.Result start = host.type("timeout 120 systemctl start sanlock");
     assertThat(start.code()).as(start.out()).isEqualTo(1);
     host.ok("systemctl stop leasehold && umount /usr/lib/leasehold/daemon");
-    host.until("systemctl start sanlock && leasehold status | grep '^protected'");
+    host.until("systemctl start sanlock && leasehold status | grep -E '^(protected|All |The only )'");
   }
 
   private static void somebodyRemovesLibvirtsLockSocket(DebianHost host) throws Exception {

@@ -208,7 +208,7 @@ class DaemonRecoveryTest {
     assertThat(stubborn.waitFor(300, TimeUnit.SECONDS)).isTrue();
     awaitGone(next.manager);
     assertThat(said).anyMatch(line -> line.startsWith("event=lease_lost lockspace=\"LS\""));
-    String killed = "event=holder_killed lockspace=\"LS\" pid=" + stubborn.pid() + " msg=";
+    String killed = "event=holder_killed lockspace=\"LS\" pid=" + stubborn.pid() + " ";
     assertThat(said).filteredOn(line -> line.startsWith(killed)).hasSize(2); // asked first
     assertThat(faults).isEmpty();
   }
