@@ -247,7 +247,8 @@ class FreshDebianTest {
     Tool.Result start = host.type("timeout 120 systemctl start sanlock");
     assertThat(start.code()).as(start.out()).isEqualTo(1);
     host.ok("systemctl stop leasehold && umount /usr/lib/leasehold/daemon");
-    host.until("systemctl start sanlock && leasehold status | grep -E '^(protected|All |The only )'");
+    host.until(
+        "systemctl start sanlock && leasehold status | grep -E '^(protected|All |The only )'");
   }
 
   private static void somebodyRemovesLibvirtsLockSocket(DebianHost host) throws Exception {

@@ -2,6 +2,7 @@
 package dev.leasehold.cli.local;
 
 import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
@@ -23,6 +24,7 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -164,5 +166,11 @@ public final class Reports {
     }
     return report.map(
         it -> new Reported(new LeaseDirectory(it.leaseDir(), directory.origin()), it));
+  }
+
+  /** Returns the problems that this host's daemon reports, without any access to the storage. */
+  public static List<Problem> problemsOfDaemon() {
+    Path socket = ReportSocket.beside(DaemonSocket.of(System.getenv()));
+    return ReportSocket.read(socket, DaemonReader.LIMIT).problems();
   }
 }

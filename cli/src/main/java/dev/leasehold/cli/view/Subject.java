@@ -4,7 +4,6 @@ package dev.leasehold.cli.view;
 import dev.leasehold.cli.local.Reports;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LastStart;
-import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.NetworkDisks;
@@ -37,8 +36,6 @@ import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonInquiry;
-import dev.leasehold.report.hostdaemon.DaemonSocket;
-import dev.leasehold.report.hostdaemon.ReportSocket;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.LeaseQuery;
 import dev.leasehold.run.local.LocalRuns;
@@ -47,7 +44,6 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -185,9 +181,8 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     }
     if (user.get().name().equals(operand)) {
       WhyAnswer runs = WhyAnswer.ok(guest() + " runs on this host, and has only local disks", "");
-      Path socket = ReportSocket.beside(DaemonSocket.of(System.getenv()));
-      List<Problem> problems = ReportSocket.read(socket, Duration.ofSeconds(2)).problems();
-      WhyAnswer verdict = WhyCommand.unavailableDisk(operand, problems).orElse(runs);
+      WhyAnswer verdict =
+          WhyCommand.unavailableDisk(operand, Reports.problemsOfDaemon()).orElse(runs);
       return Optional.of(Explanation.ofLocal(verdict, /* isInUse= */ true));
     }
     String what = guest.isPresent() ? "a disk of " + guest() : description();

@@ -44,9 +44,6 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
    */
   private static final int MAX_HOSTS = 4000;
 
-  private static final String RESUMED =
-      "restarted at %s, %s s after a renewal; all leases were kept";
-
   /** Returns the engine. */
   public LeaseManager manager() {
     return context.manager();
@@ -112,7 +109,10 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
         context
             .recovery()
             .resumed()
-            .map(it -> RESUMED.formatted(ClockTime.withDate(it.at()), it.away().toSeconds()))
+            .map(
+                it ->
+                    "restarted at %s, %s s after a renewal; all leases were kept"
+                        .formatted(ClockTime.withDate(it.at()), it.away().toSeconds()))
             .orElse("");
     return DaemonReport.of(
         manager().config().hostName().toString(),

@@ -204,7 +204,10 @@ class EventsOfAnEngineTest {
       await("ERROR event=lease_at_risk lockspace=\"LS\" store=");
       await("ERROR event=lease_lost lockspace=\"LS\" ");
       assertThat(mayPersist(ProblemKind.LEASE_AT_RISK, "")).isTrue();
-      await("WARNING event=holder_killed lockspace=\"LS\" pid=" + pid + " incident=\"storage in LS\" msg=");
+      await(
+          "WARNING event=holder_killed lockspace=\"LS\" pid="
+              + pid
+              + " incident=\"storage in LS\" msg=");
       assertThat(guest.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
     } finally {
       guest.destroyForcibly().waitFor();

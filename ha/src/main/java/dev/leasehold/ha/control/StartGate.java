@@ -324,8 +324,8 @@ public final class StartGate {
       } catch (IOException e) {
         throw LeaseFailure.unavailable(
             ("guest %s does not get its newest UEFI variables or TPM state: %s; fix that. To"
-                    + " discard that state, and start it with what this host has, which may be older"
-                    + " or empty, first run: leasehold guests %s --firmware local")
+                 + " discard that state, and start it with what this host has, which may be older"
+                 + " or empty, first run: leasehold guests %s --firmware local")
                 .formatted(guest.name(), Reason.of(e), ShellWord.of(guest.name())));
       }
     }

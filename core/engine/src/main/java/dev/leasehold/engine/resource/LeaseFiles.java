@@ -531,9 +531,9 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices, Leases.CreationGuard 
     return Unusable.permanent(
         ErrorCode.LEADER_NUMHOSTS,
         ("the lease in %s has room for host ids 1 to %s, and this host has id %s; give this host a"
-                + " lower id, or, when no host uses the lease, remove the file so that it is created"
-                + " again. Where more hosts are to come, set min_hosts in leasehold.conf on all hosts"
-                + " before: new leases have room for so many")
+             + " lower id, or, when no host uses the lease, remove the file so that it is created"
+             + " again. Where more hosts are to come, set min_hosts in leasehold.conf on all hosts"
+             + " before: new leases have room for so many")
             .formatted(path, numHosts, hostId));
   }
 

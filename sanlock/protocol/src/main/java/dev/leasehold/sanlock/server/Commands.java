@@ -173,7 +173,7 @@ final class Commands {
       String user = Account.name(client.peer().uid());
       throw ErrorCode.EPERM.fault(
           ("user %s has read-only access; to let that user change everything and hold leases, add"
-                  + " the line \"operator = %s\" to /etc/sanlock/sanlock.conf and restart the daemon")
+               + " the line \"operator = %s\" to /etc/sanlock/sanlock.conf and restart the daemon")
               .formatted(user, user));
     }
   }
