@@ -99,7 +99,7 @@ final class Daemon {
 
   /**
    * @param configuration the settings, and the files from which they were read
-   * @param handedOver the descriptors that systemd has handed over
+   * @param inheritedDescriptors the descriptors that systemd has handed over
    * @param whenReady called once when clients can connect
    */
   Daemon(

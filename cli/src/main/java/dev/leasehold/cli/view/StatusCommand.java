@@ -109,6 +109,7 @@ public final class StatusCommand extends Subcommand {
               .filter(it -> it.ended().isEmpty())
               .limit(1)
               .flatMap(it -> it.action().stream())
+              .filter(it -> !headline.line().contains(it))
               .map("; "::concat)
               .findFirst()
               .orElse("");

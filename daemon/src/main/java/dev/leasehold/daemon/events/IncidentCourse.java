@@ -46,6 +46,14 @@ final class IncidentCourse {
   /** The cause that the last message has named. The message of the end names it again. */
   Optional<Problem> toldCause = Optional.empty();
 
+  /** The highest step of all messages. */
+  int worstStep;
+
+  /**
+   * Whether an earlier daemon has seen the beginning, so that the host may have been reset since.
+   */
+  boolean isResumed;
+
   /** Whether the end is worth a message even if the beginning has had none. */
   boolean hasRestarts;
 
@@ -126,6 +134,13 @@ final class IncidentCourse {
   Optional<String> finder(String ownName) {
     return Optional.of(cause.reporter().orElse(ownName))
         .filter(_ -> ProblemRules.isPublished(cause) && !Incidents.isFoundByAll(cause.kind()));
+  }
+
+  /** Whether the incident keeps this host from seeing what the other hosts write to the store. */
+  boolean isOfOwnStorage() {
+    return id.equals(Incidents.STORAGE)
+        || id.startsWith(Incidents.STORAGE + " in ")
+        || cause.kind() == ProblemKind.STORAGE_SPLIT;
   }
 
   boolean hasGuests() {

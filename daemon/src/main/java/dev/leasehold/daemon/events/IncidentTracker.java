@@ -127,6 +127,8 @@ public final class IncidentTracker {
   private void resume(DaemonEvent event, Message message) {
     IncidentCourse course = courseOf(message.id(), message.since());
     course.last = Optional.of(message);
+    course.worstStep = message.step();
+    course.isResumed = true;
     course.toldCause = Facts.problem(event);
     course.cause = course.toldCause.orElse(course.cause);
     course.causes.add(ProblemRules.key(course.cause));
@@ -180,8 +182,9 @@ public final class IncidentTracker {
     Optional<String> lostWith = Optional.ofNullable(facts.get("lost_with")).map(Object::toString);
     return switch (name) {
       case HOST_DEAD, HOST_FENCED, LEASE_TAKEN_OVER ->
-          // Only the records of guests tell what a death means, so a host without them sends it.
+          // Only records tell what a death means for the guests, and a host without HA has none.
           host.filter(_ -> report.filter(Report::hasGuestRecords).isPresent())
+              .filter(it -> peers().all().stream().anyMatch(peer -> peer.name().startsWith(it)))
               .map(Incidents::ofHost);
       case AUTOSTART_SKIPPED -> host.map(_ -> Incidents.ofHost(peers().ownName()));
       case GUEST_RESTARTED -> {
@@ -390,8 +393,8 @@ public final class IncidentTracker {
     }
     if (course.id.equals(Incidents.STORAGE)) {
       String again = "the storage works again for " + peers().ownName() + ", after its fault" + at;
-      return course.toldStep() < LEASES_LOST
-          ? again + "; that host did not stop its guests"
+      return course.worstStep < LEASES_LOST
+          ? again + (course.isResumed ? "" : "; that host did not stop its guests")
           : again
               + "; that host had lost its leases, and guests that are not restarted automatically"
               + " stay stopped until you start them";
@@ -433,6 +436,7 @@ public final class IncidentTracker {
       addEnded(message);
     } else {
       course.last = Optional.of(message);
+      course.worstStep = Math.max(course.worstStep, step);
       course.toldCause = Optional.of(cause);
       facts.put(DaemonEvent.SEVERITY, isAlarming ? "critical" : "warning");
     }
@@ -445,7 +449,7 @@ public final class IncidentTracker {
   private Duration waitOf(IncidentCourse course, int step) {
     Optional<String> absent = Incidents.hostOf(course.id);
     // A host without its storage cannot learn what the other hosts have sent.
-    boolean isCutOff = course.id.startsWith(Incidents.STORAGE) && step != Message.OVER;
+    boolean isCutOff = course.isOfOwnStorage() && step != Message.OVER;
     Optional<String> finder = course.finder(peers().ownName());
     // The finder does not wait, because its problem may be over at the next poll.
     boolean isFinder = finder.equals(Optional.of(peers().ownName()));
@@ -476,7 +480,7 @@ public final class IncidentTracker {
                   .delivered(Incidents.ofHost(peers().ownName()))
                   .anyMatch(it -> !it.isEnd() || isSameEnd.test(it)));
     }
-    if (course.id.startsWith(Incidents.STORAGE)) {
+    if (course.isOfOwnStorage()) {
       // The first message has announced this loss, and the other hosts tell of the failover.
       return isOwnStorage
           && step == LEASES_LOST

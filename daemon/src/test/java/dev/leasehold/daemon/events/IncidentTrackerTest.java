@@ -291,6 +291,15 @@ class IncidentTrackerTest implements Clock {
   }
 
   @Test
+  void aProblemThatEachHostFindsOnItselfIsToldOnce() {
+    pass(10);
+    pass(120, ProblemKind.STORAGE_NEARLY_FULL.problem());
+    pass(120);
+
+    assertThat(stages()).containsExactly("storage_nearly_full begun", "storage_nearly_full over");
+  }
+
+  @Test
   void aSecondFaultOfTheSameHostIsToldAgain() {
     pass(10);
     for (int i = 0; i < 2; i++) {

@@ -107,7 +107,13 @@ public record Headline(Level level, @JsonProperty("words") String line, boolean 
     if (incident.level().isAlarming() || raisesDoubt(worst)) {
       Problem labelled =
           incident.problems().stream().filter(Problem::isAlarming).findFirst().orElse(worst);
-      return (isOfHost ? "" : ProblemText.label(labelled)) + incident.summary();
+      // Without its remedy, a reader may take a guest that STILL RUNS for good news.
+      boolean needsRemedy =
+          (worst.kind() == ProblemKind.LEASE_LOST || worst.kind() == ProblemKind.DAEMON_DOWN)
+              && !worst.remedy().isEmpty()
+              && incident.summary().equals(ProblemText.summary(List.of(worst)));
+      return (isOfHost ? "" : ProblemText.label(labelled))
+          + (needsRemedy ? ProblemText.oneLine(ProblemText.sentence(worst)) : incident.summary());
     }
     String state = usage.isProtected() ? "protected" : usage.words();
     return guests.map(it -> it.guests() + (it.allRun() ? ", but " : "; ")).orElse(state + ", but ")

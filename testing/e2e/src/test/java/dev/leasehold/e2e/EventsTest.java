@@ -70,7 +70,7 @@ class EventsTest {
           .map(line -> line.replaceFirst(":.*", ""))
           .containsExactly("error lease_at_risk", "error lease_lost", "ok lease_lost");
       assertThat(notified.getFirst())
-          .contains(box.leases().toString(), "web1", "What to do: ")
+          .contains("guest web1 is stopped at ", "What to do: ")
           .containsPattern(CLOCK);
       assertThat(notified.getLast()).contains("stay stopped until you start them");
 

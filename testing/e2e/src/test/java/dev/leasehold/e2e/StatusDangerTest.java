@@ -82,7 +82,8 @@ class StatusDangerTest {
       assertThat(host.pause("web1", guest, disk)).isEmpty();
       status(box, "guest web1 is paused");
       Files.write(box.lockspace(), lockspace, StandardOpenOption.WRITE);
-      assertThat(status(box, "protected, but guest web1 is paused since "))
+      status(box, "protected, but guest web1 is paused since ");
+      assertThat(pollFor(box, "guest web1 is paused since ", "status", "--no-wait").out())
           .contains("kill -9 $(cat /run/libvirt/qemu/GUEST.pid)")
           .doesNotContain("virsh resume");
       pollFor(box, "guest web1 is paused since ", "why", "web1");
