@@ -300,6 +300,21 @@ class IncidentTrackerTest implements Clock {
   }
 
   @Test
+  void theCoverThatAHangingShareCostsIsNoIncidentOfItsOwn() {
+    kvm1.own =
+        List.of(
+            ProblemKind.DISK_UNAVAILABLE
+                .problem()
+                .with(Field.GUEST, "db")
+                .with(Field.STORAGE, "/srv"));
+    pass(200, UNCOVERED);
+    kvm1.own = List.of();
+    pass(120);
+
+    assertThat(stages()).containsExactly("disks on /srv begun", "disks on /srv over");
+  }
+
+  @Test
   void aSecondFaultOfTheSameHostIsToldAgain() {
     pass(10);
     for (int i = 0; i < 2; i++) {

@@ -245,13 +245,19 @@ public final class Incidents {
       };
     }
     return switch (cause.kind()) {
-      case DISK_UNAVAILABLE, GUEST_HALTED ->
-          kind.isDowntime() && problem.subject().equals(cause.subject());
+      // A host that cannot reach a share can take no guest that has a disk there.
+      case DISK_UNAVAILABLE ->
+          kind == ProblemKind.HOST_LOSS_NOT_COVERED || isDowntimeOf(problem, cause);
+      case GUEST_HALTED -> isDowntimeOf(problem, cause);
       case LIBVIRT_UNPROTECTED, HOST_UNPROTECTED ->
           isOfSameHost
               && (kind == ProblemKind.HOST_UNFIT || kind == ProblemKind.GUEST_WITHOUT_LEASES);
       default -> !isOfSameHost && kind == ProblemKind.HOST_LOSS_NOT_COVERED;
     };
+  }
+
+  private static boolean isDowntimeOf(Problem problem, Problem cause) {
+    return problem.kind().isDowntime() && problem.subject().equals(cause.subject());
   }
 
   private static boolean isOlder(Problem problem, Problem cause) {
