@@ -45,7 +45,7 @@ public record Report(
   /** The version of the format. It rises only when a member is removed or changes its meaning. */
   public static final int VERSION = 1;
 
-  /** Returns {@link #VERSION}, which the JSON has as a member. */
+  /** Returns the version of the format. This method writes the member "version" of the JSON. */
   public int version() {
     return VERSION;
   }
@@ -244,7 +244,10 @@ public record Report(
       BLOCKED
     }
 
-    /** False for a guest of which only this host's libvirt or its leases may tell. */
+    /**
+     * Whether the cluster knows the state of this guest. Otherwise that state has to be read from
+     * this host's libvirt or from the guest's leases.
+     */
     public boolean isKnownToCluster() {
       return switch (state) {
         case ACTIVE -> false;

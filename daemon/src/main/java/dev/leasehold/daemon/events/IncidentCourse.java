@@ -20,7 +20,10 @@ import java.util.TreeMap;
 
 /** What {@link IncidentTracker} remembers of one incident that lasts. Not thread-safe. */
 final class IncidentCourse {
-  /** A host that comes back quickly is found to have been away only after its guests' restarts. */
+  /**
+   * How long before an incident was found its guests may have been down. A host that is reset and
+   * comes back quickly is noticed only by the restarts of its guests.
+   */
   private static final Duration LOOK_BACK = Duration.ofMinutes(2);
 
   /** Hosts find the same failure of a host within this time. */
@@ -128,8 +131,8 @@ final class IncidentCourse {
   }
 
   /**
-   * Returns the host that has found the incident on itself. Its messages need no detour, so it
-   * comes first. An incident that all hosts can find has no such host.
+   * Returns the host that has found the incident on itself. That host is the first to send the
+   * messages. An incident that all hosts can find has no such host.
    */
   Optional<String> finder(String ownName) {
     return Optional.of(cause.reporter().orElse(ownName))

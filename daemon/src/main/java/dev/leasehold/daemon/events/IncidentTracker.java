@@ -49,7 +49,10 @@ public final class IncidentTracker {
   private static final int NEEDS_ACTION = 2;
   private static final int SETTLED = 3;
 
-  /** The steps of other incidents. Those below are warnings with a growing number of guests. */
+  /**
+   * The step of an alarm in any other incident. Lower steps are warnings, which rise with the
+   * number of guests that have lost their cover.
+   */
   private static final int ALARM = 1000;
 
   private static final int LEASES_LOST = 1001;
@@ -93,7 +96,7 @@ public final class IncidentTracker {
   private List<Problem> publishedProblems = List.of();
   private long publishedAt;
 
-  // Callers of the following fields hold locks of their own, and so must not wait for this object.
+  // The following fields need no lock, because threads that hold other locks use them.
   private final Queue<String> hostsOfRestarts = new ConcurrentLinkedQueue<>();
   private final Queue<DaemonEvent> deliveries = new ConcurrentLinkedQueue<>();
   private volatile Optional<Report> report = Optional.empty();
@@ -580,7 +583,8 @@ public final class IncidentTracker {
             .filter(it -> it.isEnd() && isRecent(it))
             .toList();
     List<Message> accounts = new ArrayList<>(all);
-    // The others have seen a host without storage as an absent host.
+    // When one host loses its storage, the other hosts record that fault as the absence of that
+    // host. Only their account is shown, so that the fault is listed once.
     byHost.forEach(
         (host, messages) ->
             messages.stream()

@@ -31,7 +31,10 @@ public record Peers(String ownName, List<Peer> all) {
     return all.stream().filter(it -> !it.isGone());
   }
 
-  /** A reinstalled host has left an older offer under its name. */
+  /**
+   * Returns the host with this name. A reinstalled host has two offers, and the one of its live
+   * installation is preferred.
+   */
   Optional<Peer> named(String name) {
     return all.stream()
         .filter(it -> it.name().equals(name))
@@ -46,7 +49,10 @@ public record Peers(String ownName, List<Peer> all) {
     return present().anyMatch(it -> it.alarms().canNotify());
   }
 
-  /** A host that is gone may have missed the end of an incident, so its messages do not count. */
+  /**
+   * Returns the delivered messages of an incident. A host that is gone may have missed the end of
+   * that incident, so its messages are left out.
+   */
   Stream<Message> delivered(String id) {
     return present()
         .flatMap(it -> it.alarms().messages().stream())
@@ -54,7 +60,8 @@ public record Peers(String ownName, List<Peer> all) {
   }
 
   /**
-   * Counts the hosts that send a message before this host does. The names decide among equals.
+   * Counts the hosts that send a message before this host does. The hosts take their turns in the
+   * order of their names, except for the following two.
    *
    * @param finder the host that has found the incident on itself, which comes first
    * @param absent the host whose absence the incident is about, which comes last

@@ -25,7 +25,10 @@ final class DiskProbes {
   /** For how long every probe must fail with an error. */
   static final Duration ERROR_LIMIT = Duration.ofSeconds(10);
 
-  /** The most unfinished probes on one storage. If they all hang, so does that storage. */
+  /**
+   * The limit of unfinished probes on one mount or volume group. If that many probes hang, all
+   * images there count as hanging.
+   */
   static final int MAX_PER_STORAGE = 4;
 
   private static final String HANGS = "does not answer";

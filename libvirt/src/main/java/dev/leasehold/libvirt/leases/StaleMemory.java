@@ -50,7 +50,10 @@ final class StaleMemory {
 
   /** How a gap began, which decides what can close it. */
   enum Kind {
-    /** The source of a migration shares the lease with the destination. Journals hold this name. */
+    /**
+     * The source of a migration shares the lease with the destination. The daemon's journal stores
+     * the name of this constant, so do not rename it.
+     */
     OFFERED,
     /** The source of a migration has released the lease. */
     YIELDED,

@@ -31,7 +31,9 @@ public record Headline(Level level, @JsonProperty("words") String line, boolean 
   /** How bad a state is, the worst last. */
   public enum Level {
     OK(0),
-    /** Something is not as usual, but an administrator has chosen or accepted that. */
+    /**
+     * Nothing needs attention, but the state is not green: it is chosen, muted or not confirmed.
+     */
     NOTICE(0),
     WARNING(1),
     UNKNOWN(3),

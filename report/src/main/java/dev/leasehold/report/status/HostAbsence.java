@@ -23,7 +23,10 @@ import java.util.function.Predicate;
  * @param guests all guests of the cluster
  */
 public record HostAbsence(String host, List<Problem> problems, List<Guest> guests) {
-  /** False if the host has holders without a record, of which only its problems tell. */
+  /**
+   * Whether {@link #summary} covers all that ran on the host. It omits holders of leases that have
+   * no record, such as a {@code leasehold run}.
+   */
   boolean tellsAll() {
     return find(ProblemKind.GUESTS_DOWN).isEmpty();
   }
