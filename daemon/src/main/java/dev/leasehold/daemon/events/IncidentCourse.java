@@ -40,8 +40,8 @@ final class IncidentCourse {
   Instant since;
   Problem cause = ProblemKind.OTHER.problem();
 
-  /** What the incident was said to be when it was last found. */
-  String summary = "";
+  /** Whether a poll of this daemon has found the incident. */
+  boolean wasFound;
 
   /** The last message that this host has recorded. */
   Optional<Message> last = Optional.empty();
@@ -89,7 +89,7 @@ final class IncidentCourse {
   /** Notes the incident as a poll has found it. */
   void follow(Incident incident) {
     cause = incident.problems().getFirst();
-    summary = incident.summary();
+    wasFound = true;
     causes.add(ProblemRules.key(cause));
     since = incident.since().filter(since::isAfter).orElse(since);
 

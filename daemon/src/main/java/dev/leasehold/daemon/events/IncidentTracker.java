@@ -471,7 +471,7 @@ public final class IncidentTracker {
       Instant earliest =
           course
               .last
-              .filter(_ -> course.summary.isEmpty() && !course.hasRestarts)
+              .filter(_ -> !course.wasFound && !course.hasRestarts)
               .map(Message::at)
               .filter(now.minus(SAME_END)::isAfter)
               .orElse(now.minus(SAME_END));
