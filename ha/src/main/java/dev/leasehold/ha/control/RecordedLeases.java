@@ -8,14 +8,18 @@ import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.ha.record.UnfitReason;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
 
 /** Relates the leases in a guest's record to the hosts and to the engine. Does no I/O. */
 public final class RecordedLeases {
@@ -55,6 +59,30 @@ public final class RecordedLeases {
         && !guest.hasRestartAttempt()
         && guest.leases().stream().anyMatch(lease -> lease.name().equals(name))
         && hosts.filter(it -> liveness(guest, it).isGone()).isEmpty();
+  }
+
+  /**
+   * Returns a process's leases without those of images that it has just left, as after a pivot or
+   * an unplug. Such a lease is released a moment later, and in a record it would pass for that of
+   * an image which the guest is about to get.
+   *
+   * <p>If the guest gets such an image again, that is recorded before QEMU opens it, and the lease
+   * then stays in the record. A withdrawn record may lack that step, so it drops no lease.
+   *
+   * @param last the last record of this process
+   * @param usesOrGets whether the process has an image as a disk or backing file, or is just
+   *     getting it
+   */
+  static List<RecordedLease> withoutLeftImages(
+      GuestRecord last, List<RecordedLease> held, Predicate<String> usesOrGets) {
+    if (last.guest().unfitReason().equals(Optional.of(UnfitReason.WITHDRAWN))) {
+      return held;
+    }
+    Set<String> left = new HashSet<>(last.guest().formerDisks());
+    last.leases().forEach(lease -> left.remove(lease.disk()));
+    left.addAll(last.guest().disks());
+    left.removeIf(usesOrGets);
+    return held.stream().filter(lease -> !left.contains(lease.disk())).toList();
   }
 
   /** Returns a guest's host; empty if the record names no lease. */

@@ -312,10 +312,18 @@ final class RunRecorder {
       this.own =
           before.filter(
               it -> it.isOf(ports.settings().machine(), process.id()) && !it.run().isArrival());
-      this.leases = process.neededForRestart(ports.leasesOf(guest.pid()));
+      List<RecordedLease> held = process.neededForRestart(ports.leasesOf(guest.pid()));
+      this.leases =
+          own.map(it -> RecordedLeases.withoutLeftImages(it, held, this::usesOrGets)).orElse(held);
       this.hasAllLeases =
           !leases.isEmpty()
               && leases.stream().map(RecordedLease::disk).toList().containsAll(process.disks());
+    }
+
+    private boolean usesOrGets(String image) {
+      return process.disks().contains(image)
+          || process.backingImages().contains(image)
+          || newDisk.equals(Optional.of(image));
     }
 
     Optional<GuestRecord> make() throws IOException {
