@@ -27,12 +27,12 @@
     <module>ha</module>
     <module>sanlock/protocol</module>
     <module>console</module>
+    <module>sanlock/command</module>
     <module>report</module>
     <module>daemon</module>
     <module>testing/simulator</module>
     <module>run/command</module>
     <module>run/library</module>
-    <module>sanlock/command</module>
     <module>cli</module>
     <!-- Of the next three modules, interop has the longest tests, so it begins first. -->
     <module>testing/interop</module>

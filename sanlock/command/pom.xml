@@ -11,10 +11,6 @@
   <name>Leasehold: sanlock-command</name>
   <description>The sanlock command.</description>
 
-  <properties>
-    <test.nativeAccess>--enable-native-access=ALL-UNNAMED</test.nativeAccess>
-  </properties>
-
   <dependencies>
     <dependency>
       <groupId>dev.leasehold</groupId>
@@ -22,12 +18,7 @@
     </dependency>
     <dependency>
       <groupId>dev.leasehold</groupId>
-      <artifactId>leasehold-daemon</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.leasehold</groupId>
-      <artifactId>leasehold-testkit</artifactId>
-      <scope>test</scope>
+      <artifactId>leasehold-sanlock</artifactId>
     </dependency>
   </dependencies>
 </project>

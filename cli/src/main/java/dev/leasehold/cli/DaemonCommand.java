@@ -19,7 +19,6 @@ import dev.leasehold.daemon.config.SanlockConf;
 import dev.leasehold.daemon.http.ListenAddress;
 import dev.leasehold.daemon.startup.Settings;
 import dev.leasehold.report.hostdaemon.DaemonSocket;
-import dev.leasehold.sanlockcommand.ServiceOptions;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;

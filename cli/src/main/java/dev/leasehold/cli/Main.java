@@ -190,7 +190,11 @@ public final class Main {
       return ExitCode.OK.number();
     }
     if (name.equals(SanlockCommand.NAME)) {
-      return SanlockCommand.run(rest, System.getenv(), terminal.out());
+      return SanlockCommand.run(
+          rest,
+          System.getenv(),
+          terminal.out(),
+          line -> DaemonAction.run(line, System.getenv(), terminal.out()));
     }
     if (name.equals(VirtSanlockCleanup.NAME)) {
       return VirtSanlockCleanup.run(rest, terminal);

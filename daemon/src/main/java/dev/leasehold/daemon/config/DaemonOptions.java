@@ -7,6 +7,7 @@ import dev.leasehold.daemon.watchdog.WatchdogSettings;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EngineConfig.Setting;
 import dev.leasehold.linux.HostName;
+import dev.leasehold.linux.OwnName;
 import dev.leasehold.ondisk.LeaseFormat;
 import dev.leasehold.ondisk.Name;
 import java.time.ZoneId;

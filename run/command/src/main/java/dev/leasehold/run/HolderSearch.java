@@ -5,12 +5,12 @@ import static dev.leasehold.run.RunLeases.LOCKSPACE;
 
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.linux.OwnName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;

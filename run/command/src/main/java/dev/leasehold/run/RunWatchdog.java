@@ -2,15 +2,16 @@
 package dev.leasehold.run;
 
 import dev.leasehold.console.Failure;
-import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.linux.NoWatchdog;
+import dev.leasehold.linux.OwnName;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.Wdmd;
 import dev.leasehold.run.local.RunRecord.Peer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import org.junit.jupiter.api.Test;
 
 /**
  * The watchdog that resets this host when a run has lost its leases and its command could still

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
-import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.Handle;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.linux.OwnName;
 import dev.leasehold.linux.process.InheritedLock;
 import dev.leasehold.run.local.RunProcesses;
 import dev.leasehold.run.local.RunRecord.Peer;

@@ -2,7 +2,6 @@
 package dev.leasehold.sanlockcommand;
 
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.AcquireException;
 import dev.leasehold.lease.AcquireTerms;
@@ -21,6 +20,7 @@ import dev.leasehold.lease.PendingRelease;
 import dev.leasehold.lease.ReacquirePolicy;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.lease.ValidityCheck;
+import dev.leasehold.linux.OwnName;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;

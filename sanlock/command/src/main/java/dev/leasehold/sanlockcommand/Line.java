@@ -27,7 +27,7 @@ import java.util.regex.Pattern;
  * dash and one letter, and its value is the next word (docs/spec/wire.md 7.1). It does not change
  * after it is parsed.
  */
-final class Line {
+public final class Line {
 
   private static final Set<String> CLIENT_ACTIONS =
       tokens(
@@ -75,7 +75,7 @@ final class Line {
    * @param tokens at least one, and more than only {@code client} or {@code direct}
    * @param out receives a message for each argument that is skipped
    */
-  Line(List<String> tokens, Consumer<String> out) throws UsageException {
+  public Line(List<String> tokens, Consumer<String> out) throws UsageException {
     String first = tokens.getFirst();
     kind =
         first.equals("daemon") ? Kind.DAEMON : first.equals("direct") ? Kind.DIRECT : Kind.CLIENT;
@@ -191,7 +191,7 @@ final class Line {
   }
 
   /** The letters of the given options, sorted. */
-  Set<Character> letters() {
+  public Set<Character> letters() {
     return options.keySet();
   }
 
@@ -218,12 +218,12 @@ final class Line {
   }
 
   /** Whether {@code -D} was given. */
-  boolean debug() {
+  public boolean debug() {
     return has('D');
   }
 
   /** The value of an option; the last value if the option was repeated. */
-  Optional<String> text(char letter) {
+  public Optional<String> text(char letter) {
     return Optional.ofNullable(options.get(letter));
   }
 
@@ -241,7 +241,7 @@ final class Line {
     return text(letter).map(CNumbers::strtoull).orElse(0L);
   }
 
-  boolean flag(char letter) {
+  public boolean flag(char letter) {
     return number(letter, 0) != 0;
   }
 

@@ -5,6 +5,7 @@ import dev.leasehold.console.args.UsageException;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Map;
+import java.util.function.ToIntFunction;
 
 /**
  * {@code leasehold sanlock …}, also under the name {@code sanlock}. It parses its arguments itself,
@@ -26,15 +27,20 @@ public final class SanlockCommand {
    *
    * @param arguments the arguments after {@code sanlock}
    * @param out where everything is printed
+   * @param daemon runs {@code sanlock daemon} with the parsed options, and returns its exit code
    * @return the exit code, 0 or 1
    */
-  public static int run(List<String> arguments, Map<String, String> environment, PrintStream out) {
+  public static int run(
+      List<String> arguments,
+      Map<String, String> environment,
+      PrintStream out,
+      ToIntFunction<Line> daemon) {
     String first = arguments.isEmpty() ? "help" : arguments.getFirst();
     return switch (first) {
       case "help", "--help", "-h" -> print(Usage.TEXT, out);
       case "version" -> print(VERSION + "\n", out);
       case "--version", "-V" -> print("sanlock " + VERSION + " (leasehold)\n", out);
-      default -> act(arguments, environment, out);
+      default -> act(arguments, environment, out, daemon);
     };
   }
 
@@ -43,7 +49,11 @@ public final class SanlockCommand {
     return 0;
   }
 
-  private static int act(List<String> arguments, Map<String, String> environment, PrintStream out) {
+  private static int act(
+      List<String> arguments,
+      Map<String, String> environment,
+      PrintStream out,
+      ToIntFunction<Line> daemon) {
     if (arguments.equals(List.of("client")) || arguments.equals(List.of("direct"))) {
       out.print(Usage.TEXT);
       return 1;
@@ -52,7 +62,7 @@ public final class SanlockCommand {
       Line line = new Line(arguments, out::println);
       SafeOutput safe = new SafeOutput(out);
       return switch (line.kind()) {
-        case DAEMON -> DaemonAction.run(line, environment, out);
+        case DAEMON -> daemon.applyAsInt(line);
         case CLIENT ->
             new ClientActions(line, safe, new Caller(environment, safe)).act() == 0 ? 0 : 1;
         case DIRECT -> new DirectActions(line, safe).act() == 0 ? 0 : 1;

@@ -5,8 +5,8 @@ import static dev.leasehold.e2e.Cli.CLOCK;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.console.disk.Disk;
-import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.linux.HostName;
+import dev.leasehold.linux.OwnName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.testkit.JsonReader;
 import java.io.IOException;

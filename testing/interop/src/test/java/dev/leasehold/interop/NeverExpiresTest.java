@@ -3,6 +3,7 @@ package dev.leasehold.interop;
 
 import static dev.leasehold.interop.SanlockRelease.SID;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.fail;
 
 import dev.leasehold.sanlockcommand.SanlockCommand;
 import dev.leasehold.testkit.NeedsRoot;
@@ -72,7 +73,8 @@ class NeverExpiresTest {
             "-F",
             "DEAD_EXT"),
         by.daemon().environment(),
-        new PrintStream(out, true, StandardCharsets.UTF_8));
+        new PrintStream(out, true, StandardCharsets.UTF_8),
+        _ -> fail("no daemon runs here"));
     return out.toString(StandardCharsets.UTF_8);
   }
 

@@ -56,8 +56,7 @@ final class Walls {
               "engine",
               "linux",
               "sanlock",
-              "console",
-              "daemon"),
+              "console"),
           entry(
               "cli",
               "ondisk",

@@ -9,7 +9,7 @@ import dev.leasehold.console.TimedFileAccess;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.OwnDirectory;
-import dev.leasehold.daemon.config.OwnName;
+import dev.leasehold.linux.OwnName;
 import dev.leasehold.linux.process.InheritedLock;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;

@@ -3,10 +3,10 @@ package dev.leasehold.run.local;
 
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.TimedFileAccess;
-import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.Handle;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.linux.OwnName;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.run.local.RunProcesses.Found;
 import dev.leasehold.storage.Reason;

@@ -3,8 +3,8 @@ package dev.leasehold.run.local;
 
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.Disk;
-import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.linux.OwnName;
 import java.util.List;
 import java.util.Optional;
 

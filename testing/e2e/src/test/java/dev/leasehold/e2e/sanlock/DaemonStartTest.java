@@ -2,6 +2,7 @@
 package dev.leasehold.e2e.sanlock;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.fail;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.linux.Account;
@@ -88,7 +89,12 @@ class DaemonStartTest {
   private String client(String... arguments) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     PrintStream out = new PrintStream(bytes, true, StandardCharsets.UTF_8);
-    int code = SanlockCommand.run(List.of(arguments), TestDaemon.environment(run()), out);
+    int code =
+        SanlockCommand.run(
+            List.of(arguments),
+            TestDaemon.environment(run()),
+            out,
+            _ -> fail("no daemon runs here"));
     return bytes.toString(StandardCharsets.UTF_8) + (code == 0 ? "" : "status " + code + "\n");
   }
 

@@ -2,6 +2,7 @@
 package dev.leasehold.e2e.sanlock;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.fail;
 
 import dev.leasehold.sanlockcommand.SanlockCommand;
 import dev.leasehold.testkit.Needs;
@@ -50,7 +51,9 @@ class DirectActionsTest {
   private String ours(String... arguments) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     PrintStream out = new PrintStream(bytes, true, StandardCharsets.UTF_8);
-    int code = SanlockCommand.run(List.of(arguments), environment(), out);
+    int code =
+        SanlockCommand.run(
+            List.of(arguments), environment(), out, _ -> fail("no daemon runs here"));
     return bytes.toString(StandardCharsets.UTF_8) + "status " + code + "\n";
   }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.e2e.sanlock;
 
+import static org.assertj.core.api.Assertions.fail;
+
 import dev.leasehold.linux.Account;
 import dev.leasehold.sanlockcommand.SanlockCommand;
 import dev.leasehold.testkit.JvmCommand;
@@ -94,7 +96,8 @@ final class TestDaemon implements AutoCloseable {
   String ours(String... tokens) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     PrintStream out = new PrintStream(bytes, true, StandardCharsets.UTF_8);
-    int code = SanlockCommand.run(List.of(tokens), environment(), out);
+    int code =
+        SanlockCommand.run(List.of(tokens), environment(), out, _ -> fail("no daemon runs here"));
     return bytes.toString(StandardCharsets.UTF_8) + (code == 0 ? "" : "status " + code + "\n");
   }
 

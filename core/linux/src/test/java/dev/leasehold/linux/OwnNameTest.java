@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.config;
+package dev.leasehold.linux;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.Name;
 import java.util.HashSet;

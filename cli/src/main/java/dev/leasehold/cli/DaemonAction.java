@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.sanlockcommand;
+package dev.leasehold.cli;
 
 import dev.leasehold.daemon.DaemonProcess;
 import dev.leasehold.daemon.config.BadOptionException;
@@ -8,6 +8,7 @@ import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.config.SanlockConf;
 import dev.leasehold.daemon.startup.Settings;
+import dev.leasehold.sanlockcommand.Line;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.List;

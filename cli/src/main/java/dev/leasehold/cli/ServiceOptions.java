@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.sanlockcommand;
+package dev.leasehold.cli;
 
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.daemon.config.BadOptionException;
 import dev.leasehold.daemon.config.DaemonOptions;
+import dev.leasehold.sanlockcommand.Line;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -14,7 +15,7 @@ import java.util.Map;
  * sanlock_opts} of {@code /etc/default/sanlock} on Debian, {@code SANLOCKOPTS} of {@code
  * /etc/sysconfig/sanlock} on RPM systems. Our unit reads the same files.
  */
-public final class ServiceOptions {
+final class ServiceOptions {
   private static final String DEBIAN = "sanlock_opts";
   private static final String RPM = "SANLOCKOPTS";
 
@@ -39,7 +40,7 @@ public final class ServiceOptions {
    *
    * @return a sentence for each option that has no effect, or a limited one
    */
-  public static List<String> take(Map<String, String> environment, DaemonOptions.Builder options) {
+  static List<String> take(Map<String, String> environment, DaemonOptions.Builder options) {
     List<String> remarks = new ArrayList<>();
     for (String variable : List.of(DEBIAN, RPM)) {
       String text = environment.getOrDefault(variable, "").strip();

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.config;
+package dev.leasehold.linux;
 
-import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.SafeText;
 import java.io.IOException;

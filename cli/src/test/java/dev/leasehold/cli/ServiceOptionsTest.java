@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.sanlockcommand;
+package dev.leasehold.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
