@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>dev.leasehold</groupId>
   <artifactId>leasehold-parent</artifactId>
-  <version>0.5.0</version>
+  <version>${revision}</version>
   <packaging>pom</packaging>
   <name>Leasehold</name>
   <description>A lock manager that keeps two virtual machines off one disk.</description>
@@ -44,6 +44,9 @@
   </modules>
 
   <properties>
+    <!-- The version of Leasehold. -->
+    <revision>0.6.0</revision>
+
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- Fixed, so that the same sources give the same jars. build/packages takes the commit's. -->
@@ -91,6 +94,7 @@
     <plugin.deploy.version>3.1.4</plugin.deploy.version>
     <plugin.enforcer.version>3.6.2</plugin.enforcer.version>
     <plugin.exec.version>3.6.4</plugin.exec.version>
+    <plugin.flatten.version>1.8.0</plugin.flatten.version>
     <plugin.install.version>3.1.4</plugin.install.version>
     <plugin.jar.version>3.5.0</plugin.jar.version>
     <plugin.javadoc.version>3.12.0</plugin.javadoc.version>
@@ -392,6 +396,27 @@
           </archive>
         </configuration>
       </plugin>
+      <plugin>
+        <!-- An installed POM needs the version itself in place of the property "revision". -->
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>flatten-maven-plugin</artifactId>
+        <version>${plugin.flatten.version}</version>
+        <executions>
+          <execution>
+            <id>flatten</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>flatten</goal>
+            </goals>
+            <configuration>
+              <flattenMode>resolveCiFriendliesOnly</flattenMode>
+              <updatePomFile>true</updatePomFile>
+              <outputDirectory>${project.build.directory}</outputDirectory>
+              <flattenedPomFilename>flattened.pom</flattenedPomFilename>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
     </plugins>
   </build>
 
@@ -591,6 +616,16 @@
             <executions>
               <execution>
                 <id>default-test</id>
+                <phase>none</phase>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>flatten-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>flatten</id>
                 <phase>none</phase>
               </execution>
             </executions>

@@ -4,7 +4,7 @@
   <parent>
     <groupId>dev.leasehold</groupId>
     <artifactId>leasehold-parent</artifactId>
-    <version>0.5.0</version>
+    <version>${revision}</version>
   </parent>
   <artifactId>leasehold-cli</artifactId>
   <name>Leasehold: cli</name>
@@ -59,6 +59,24 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
+
+  <build>
+    <resources>
+      <resource>
+        <directory>src/main/resources</directory>
+        <excludes>
+          <exclude>**/version.txt</exclude>
+        </excludes>
+      </resource>
+      <resource>
+        <directory>src/main/resources</directory>
+        <filtering>true</filtering>
+        <includes>
+          <include>**/version.txt</include>
+        </includes>
+      </resource>
+    </resources>
+  </build>
 
   <profiles>
     <profile>

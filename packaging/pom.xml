@@ -4,7 +4,7 @@
   <parent>
     <groupId>dev.leasehold</groupId>
     <artifactId>leasehold-parent</artifactId>
-    <version>0.5.0</version>
+    <version>${revision}</version>
   </parent>
   <artifactId>leasehold-packaging</artifactId>
   <name>Leasehold: packaging</name>

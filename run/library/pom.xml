@@ -4,7 +4,7 @@
   <parent>
     <groupId>dev.leasehold</groupId>
     <artifactId>leasehold-parent</artifactId>
-    <version>0.5.0</version>
+    <version>${revision}</version>
     <relativePath>../../pom.xml</relativePath>
   </parent>
   <artifactId>leasehold-library</artifactId>

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli;
 
+import dev.leasehold.linux.Scripts;
+
 /** The version of this program. */
 public final class Version {
-  /** The version number. {@code CommandLineTest} checks that it is the project's version. */
-  public static final String TEXT = "0.5.0";
+  /** The version number, which Maven copies from the parent POM into the resource. */
+  public static final String TEXT = Scripts.text(Version.class, "version.txt").strip();
 
   private Version() {}
 

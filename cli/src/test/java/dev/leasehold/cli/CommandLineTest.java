@@ -174,7 +174,7 @@ class CommandLineTest {
   void theVersionIsTheProjects() throws IOException {
     assertThat(run(List.of("--version"))).isZero();
     String pom = Files.readString(Path.of(System.getProperty("leasehold.root"), "pom.xml"));
-    String version = pom.split("<version>", 2)[1].split("</version>", 2)[0];
+    String version = pom.split("</?revision>", -1)[1];
     assertThat(out()).startsWith("leasehold " + version + "\nJava " + Runtime.version() + " (");
   }
 

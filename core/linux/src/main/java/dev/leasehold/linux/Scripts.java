@@ -10,11 +10,11 @@ import java.nio.charset.StandardCharsets;
 public final class Scripts {
   private Scripts() {}
 
-  /** Returns the text of a script in the package of {@code owner}. */
+  /** Returns the text of a script, or of another resource, in the package of {@code owner}. */
   public static String text(Class<?> owner, String name) {
     try (InputStream stream = owner.getResourceAsStream(name)) {
       if (stream == null) {
-        throw new IllegalStateException("the script " + name + " is missing in this build");
+        throw new IllegalStateException("the resource " + name + " is missing in this build");
       }
       return new String(stream.readAllBytes(), StandardCharsets.UTF_8);
     } catch (IOException e) {

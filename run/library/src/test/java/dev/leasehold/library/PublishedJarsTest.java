@@ -91,7 +91,7 @@ class PublishedJarsTest {
   void theExampleBuildsFromALocalRepositoryAndRuns(@TempDir Path temporary) throws Exception {
     // The files that "mvn install" puts there for the library, and no other module of ours.
     Path repository = temporary.resolve("repository");
-    install(ROOT.resolve("pom.xml"), repository, "leasehold-parent", "pom");
+    install(ROOT.resolve("target/flattened.pom"), repository, "leasehold-parent", "pom");
     install(TARGET.resolve("published.pom"), repository, "leasehold-library", "pom");
     Path jar = install(jar(""), repository, "leasehold-library", "jar");
     assertThat(TARGET.resolve("published.pom")).content().doesNotContain("leasehold-run");
