@@ -59,6 +59,8 @@
     <!-- Modules that may make native calls set this; the others warn if they do. -->
     <test.nativeAccess/>
     <test.jvmArgs/>
+    <!-- JaCoCo sets this in the profile "coverage". -->
+    <test.coverageAgent/>
     <!-- Most tests end before the second compiler has paid for its work. -->
     <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
     <!-- With few carriers, a JVM that runs many hosts at once can deadlock (docs/spec/jvm-notes.md, 3g). -->
@@ -96,6 +98,7 @@
     <plugin.exec.version>3.6.4</plugin.exec.version>
     <plugin.flatten.version>1.8.0</plugin.flatten.version>
     <plugin.install.version>3.1.4</plugin.install.version>
+    <plugin.jacoco.version>0.8.16</plugin.jacoco.version>
     <plugin.jar.version>3.5.0</plugin.jar.version>
     <plugin.javadoc.version>3.12.0</plugin.javadoc.version>
     <plugin.moditect.version>1.3.0.Final</plugin.moditect.version>
@@ -355,7 +358,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>${plugin.surefire.version}</version>
         <configuration>
-          <argLine>${test.nativeAccess} ${test.compiler} ${test.carriers} -XX:+UseSerialGC --sun-misc-unsafe-memory-access=allow -Dfile.encoding=UTF-8 -Djava.awt.headless=true ${test.jvmArgs}</argLine>
+          <argLine>@{test.coverageAgent} ${test.nativeAccess} ${test.compiler} ${test.carriers} -XX:+UseSerialGC --sun-misc-unsafe-memory-access=allow -Dfile.encoding=UTF-8 -Djava.awt.headless=true ${test.jvmArgs}</argLine>
           <trimStackTrace>false</trimStackTrace>
           <!-- A module prints one line and its failures. All else, such as seeds, is in target/surefire-reports. -->
           <printSummary>false</printSummary>
@@ -571,6 +574,43 @@
                 </configuration>
               </execution>
             </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- ./mvnw -Pcoverage verify measures what the tests run. The module testing/summary writes the report. -->
+      <id>coverage</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.jacoco</groupId>
+            <artifactId>jacoco-maven-plugin</artifactId>
+            <version>${plugin.jacoco.version}</version>
+            <executions>
+              <execution>
+                <id>agent</id>
+                <goals>
+                  <goal>prepare-agent</goal>
+                </goals>
+                <configuration>
+                  <propertyName>test.coverageAgent</propertyName>
+                  <destFile>${project.build.directory}/coverage/tests.exec</destFile>
+                  <includes>
+                    <include>dev.leasehold.*</include>
+                  </includes>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <configuration>
+              <!-- For the testkit's CoverageAgent. -->
+              <systemPropertyVariables>
+                <leasehold.coverage>${project.build.directory}/coverage</leasehold.coverage>
+              </systemPropertyVariables>
+            </configuration>
           </plugin>
         </plugins>
       </build>

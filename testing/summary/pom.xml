@@ -10,7 +10,7 @@
   <artifactId>leasehold-summary</artifactId>
   <packaging>pom</packaging>
   <name>Leasehold: summary</name>
-  <description>The last lines of a build: how many tests were skipped, and what they need.</description>
+  <description>The last lines of a build: how many tests were skipped, and what they need. Also the report of the coverage.</description>
 
   <!-- These are the modules that no other module needs, so this one is built last. -->
   <dependencies>
@@ -19,24 +19,28 @@
       <artifactId>leasehold-e2e</artifactId>
       <version>${project.version}</version>
       <type>pom</type>
+      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>dev.leasehold</groupId>
       <artifactId>leasehold-packaging</artifactId>
       <version>${project.version}</version>
       <type>pom</type>
+      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>dev.leasehold</groupId>
       <artifactId>leasehold-bench</artifactId>
       <version>${project.version}</version>
       <type>pom</type>
+      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>dev.leasehold</groupId>
       <artifactId>leasehold-walls</artifactId>
       <version>${project.version}</version>
       <type>pom</type>
+      <scope>test</scope>
     </dependency>
   </dependencies>
 
@@ -67,4 +71,111 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <id>coverage</id>
+      <!-- The report shows the classes of these modules. Of a module in the scope "test" it only counts the tests. -->
+      <dependencies>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-ondisk</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-storage</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-lease</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-engine</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-linux</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-cluster</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-libvirt</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-ha</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-sanlock</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-console</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-sanlock-command</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-report</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-daemon</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-run</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-library</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-cli</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-simulator</artifactId>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>dev.leasehold</groupId>
+          <artifactId>leasehold-interop</artifactId>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.jacoco</groupId>
+            <artifactId>jacoco-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>report</id>
+                <phase>verify</phase>
+                <goals>
+                  <goal>report-aggregate</goal>
+                </goals>
+                <configuration>
+                  <title>Leasehold</title>
+                  <dataFileIncludes>
+                    <dataFileInclude>target/coverage/*.exec</dataFileInclude>
+                  </dataFileIncludes>
+                  <outputDirectory>${leasehold.root}/target/coverage-report</outputDirectory>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

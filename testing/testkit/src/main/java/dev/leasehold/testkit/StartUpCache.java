@@ -35,6 +35,12 @@ final class StartUpCache {
   private StartUpCache() {}
 
   private static List<String> make() {
+    if (CoverageAgent.isEnabled()) {
+      // The JVM refuses the cache if an agent is loaded.
+      List<String> options = new ArrayList<>(CoverageAgent.prepare());
+      options.addAll(List.of("-cp", System.getProperty("java.class.path")));
+      return options;
+    }
     try {
       Path directory = Files.createTempDirectory(Path.of("target").toAbsolutePath(), "jvm-");
       Runtime.getRuntime().addShutdownHook(new Thread(() -> delete(directory)));
