@@ -77,7 +77,8 @@
     <archunit.version>1.5.0</archunit.version>
     <assertj.version>3.27.6</assertj.version>
     <errorprone.version>2.50.0</errorprone.version>
-    <googleJavaFormat.version>1.37.0</googleJavaFormat.version>
+    <!-- Spotless 3.11.0 cannot call version 1.37.0. -->
+    <googleJavaFormat.version>1.36.1</googleJavaFormat.version>
     <jackson.version>2.23.0</jackson.version>
     <jazzer.version>0.30.0</jazzer.version>
     <jdeb.version>1.14</jdeb.version>
