@@ -2,6 +2,7 @@
 package dev.leasehold.cluster;
 
 import dev.leasehold.cluster.config.OutageSettings;
+import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
@@ -30,15 +31,13 @@ public record AnnouncedOutage(Instant until, Duration length) {
    * @throws IOException also if the record is damaged
    */
   public static Optional<AnnouncedOutage> read(Records store) throws IOException {
-    Optional<Fields> fields = store.read(RECORD, KIND);
-    if (fields.isEmpty()) {
-      return Optional.empty();
-    }
-    long seconds = fields.get().get("seconds", Long::parseLong);
-    return Optional.of(
-        new AnnouncedOutage(
-            fields.get().get("until", Instant::parse),
-            Duration.ofSeconds(Math.clamp(seconds, 0, OutageSettings.MAX_OUTAGE.toSeconds()))));
+    return store.read(RECORD, KIND, AnnouncedOutage::of);
+  }
+
+  private static AnnouncedOutage of(Fields fields) throws DamagedRecordException {
+    long max = OutageSettings.MAX_OUTAGE.toSeconds();
+    long seconds = Math.clamp(fields.get("seconds", Long::parseLong), 0, max);
+    return new AnnouncedOutage(fields.get("until", Instant::parse), Duration.ofSeconds(seconds));
   }
 
   /** Announces this outage, which replaces any earlier announcement. */

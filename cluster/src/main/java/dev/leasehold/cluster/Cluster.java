@@ -63,12 +63,12 @@ public final class Cluster implements AutoCloseable {
 
   /** The time within which a daemon with working storage notices a change of the settings. */
   public static Duration settingsDelay(LeaseholdConfig config) {
-    return ClusterServices.poll(config).plusSeconds(1);
+    return ClusterServices.poll(config.ioTimeout()).plusSeconds(1);
   }
 
   /** Begins to join the store, and returns at once. */
   public void start() {
-    membership.start(new StoreAdmission(services, membership));
+    membership.start();
     services.tasks().start("the cluster's settings", this::followStore);
   }
 

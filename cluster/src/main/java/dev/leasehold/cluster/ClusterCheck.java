@@ -68,10 +68,9 @@ public record ClusterCheck(
         examineAbsent(store, found);
       }
     } catch (LeaseException e) {
-      unusable(
-          found,
-          store.address().lockspacePath() + ": " + e.detail() + " (" + e.code() + ")",
-          remedy(store, e.code()));
+      String fault = store.address().lockspacePath() + ": " + e.detail() + " (" + e.code() + ")";
+      String remedy = NO_GUEST + "; " + remedy(store, e.code());
+      found.unsafe(Topic.LOCKSPACE, "the lockspace cannot be used: " + fault, remedy);
     } catch (LeaseFailure e) {
       found.add(refusal(ProblemKind.JOIN_FAILED, e).with(Field.STORE, store.path()));
     }
@@ -94,11 +93,6 @@ public record ClusterCheck(
           "check the storage, and who may read the lockspace; other hosts may use it, so do not"
               + " remove it";
     };
-  }
-
-  private static void unusable(Findings found, String message, String remedy) {
-    found.unsafe(
-        Topic.LOCKSPACE, "the lockspace cannot be used: " + message, NO_GUEST + "; " + remedy);
   }
 
   private void examineAbsent(LeaseStore store, Findings found) {
@@ -126,7 +120,7 @@ public record ClusterCheck(
 
   private void examineLockspace(LeaseStore store, LockspaceSnapshot lockspace, Findings found)
       throws LeaseException, LeaseFailure {
-    lockspace.first().verifyDelta(Name.of(LeaseholdConfig.LOCKSPACE));
+    lockspace.first().verifyDelta(StoreAddress.LOCKSPACE);
     KnownStore known = new KnownStore(host, store);
     if (store.address().equals(config.store())) {
       requireShared(known);

@@ -8,8 +8,10 @@ import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.Timing;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Locale;
@@ -32,16 +34,16 @@ record ClusterServices(
   /** The most calls that may hang in one storage. Each of them occupies a thread. */
   static final int MAX_CALLS = 64;
 
+  Lockspaces lockspaces() {
+    return manager.lockspaces();
+  }
+
   Clock clock() {
     return host.clock();
   }
 
   /** The pause between two reads of the host records and settings in a store. */
   Duration poll() {
-    return poll(config);
-  }
-
-  static Duration poll(LeaseholdConfig config) {
     return poll(config.ioTimeout());
   }
 
@@ -52,6 +54,11 @@ record ClusterServices(
   /** The watchdog fire timeout that this daemon obeys, in seconds. */
   int fireTimeout() {
     return manager.config().get(EngineConfig.Setting.WATCHDOG_FIRE_TIMEOUT);
+  }
+
+  /** The io timeout and the watchdog fire timeout that this daemon obeys. */
+  Timing timing() {
+    return new Timing(config.ioTimeout(), fireTimeout());
   }
 
   /** The values that this daemon obeys, for all keys that a cluster can set. */

@@ -38,9 +38,6 @@ final class HeartbeatMonitor {
     }
   }
 
-  /** One read of the lockspace, and the hosts that may still hold leases according to it. */
-  record Poll(LockspaceSnapshot lockspace, List<Sighting> present) {}
-
   private record Change(LeaderRecord record, long at, boolean wasSeen) {}
 
   /**
@@ -55,11 +52,11 @@ final class HeartbeatMonitor {
   }
 
   /**
-   * Reads the lockspace once more.
+   * Reads the lockspace once more, and returns the hosts that may still hold leases.
    *
    * @throws LeaseException ENOENT if there is no lockspace; faults of the storage
    */
-  Poll poll() throws LeaseException {
+  List<Sighting> poll() throws LeaseException {
     // An unchanged record proves a lack of renewals only up to the start of the read. A changed
     // record may have been written as late as the end of the read.
     long begun = host.clock().bootNanos();
@@ -83,7 +80,7 @@ final class HeartbeatMonitor {
       }
     }
     changes = next;
-    return new Poll(lockspace, present);
+    return present;
   }
 
   private Heartbeat heartbeat(Change last, Duration age) throws LeaseException {

@@ -38,42 +38,17 @@ public record HostFacts(
     keys = List.copyOf(keys);
   }
 
-  /** Returns a copy of these facts in which the host publishes other ssh keys. */
-  HostFacts withSsh(Optional<SshKeys> other) {
-    return new HostFacts(
-        version,
-        hasWatchdog,
-        room,
-        addresses,
-        isUnprotected,
-        leasesNetworkDisks,
-        setup,
-        keys,
-        other);
-  }
-
-  /** The facts of a host that publishes nothing about its configuration. */
-  public HostFacts(
-      String version,
-      boolean hasWatchdog,
-      long room,
-      List<String> addresses,
-      boolean isUnprotected,
-      boolean leasesNetworkDisks) {
+  /** The facts of a protected host that does not answer as a witness. */
+  public HostFacts(String version, boolean hasWatchdog, long room) {
     this(
         version,
         hasWatchdog,
         room,
-        addresses,
-        isUnprotected,
-        leasesNetworkDisks,
+        List.of(),
+        false,
+        true,
         Optional.empty(),
         List.of(),
         Optional.empty());
-  }
-
-  /** The facts of a protected host that does not answer as a witness. */
-  public HostFacts(String version, boolean hasWatchdog, long room) {
-    this(version, hasWatchdog, room, List.of(), false, true);
   }
 }

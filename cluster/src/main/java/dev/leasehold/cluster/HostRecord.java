@@ -115,8 +115,7 @@ public record HostRecord(
    */
   static Optional<HostRecord> readForTakeover(Records records, long hostId) throws IOException {
     try {
-      Optional<Fields> fields = records.read(nameOf(hostId), KIND);
-      return fields.isEmpty() ? Optional.empty() : Optional.of(of(hostId, fields.get()));
+      return records.read(nameOf(hostId), KIND, fields -> of(hostId, fields));
     } catch (DamagedRecordException e) {
       if (RetiredHosts.markedGeneration(records, hostId).isPresent()) {
         return Optional.empty();

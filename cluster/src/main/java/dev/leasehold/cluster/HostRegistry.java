@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
+import static dev.leasehold.cluster.config.StoreAddress.LOCKSPACE;
+
 import dev.leasehold.cluster.config.ClusterSettings;
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
 import dev.leasehold.cluster.host.HostSystem;
@@ -12,7 +13,6 @@ import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
-import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HostPublications;
 import dev.leasehold.lease.Member;
@@ -215,7 +215,7 @@ final class HostRegistry implements HostPublications {
   /** Whether each member that may be alive, be it a daemon or a run, has a record of its own. */
   boolean doAllMembersPublish() {
     Reading reading = last;
-    return manager.lockspaces().hostsIfKnown(lockspace()).stream()
+    return manager.lockspaces().hostsIfKnown(LOCKSPACE).stream()
         .filter(host -> host.state() != HostState.FREE && host.state() != HostState.DEAD)
         .allMatch(
             host ->
@@ -298,7 +298,7 @@ final class HostRegistry implements HostPublications {
   /** The hosts that the engine has seen, also during a join that waits for a host id's owner. */
   List<HostView> seenHosts() {
     try {
-      return manager.lockspaces().hostStatus(lockspace());
+      return manager.lockspaces().hostStatus(LOCKSPACE);
     } catch (LeaseException e) {
       return List.of(); // The join has not begun, or the lockspace was left.
     }
@@ -317,10 +317,6 @@ final class HostRegistry implements HostPublications {
     }
   }
 
-  private Name lockspace() {
-    return Name.of(LeaseholdConfig.LOCKSPACE);
-  }
-
   /**
    * The part of a record that is kept in memory. Its texts are cut, because a store can have 2,000
    * records, which an attacker may have filled.
@@ -334,13 +330,15 @@ final class HostRegistry implements HostPublications {
         owner,
         shown(record.name()),
         new HostFacts(
-                shown(told.version()),
-                told.hasWatchdog(),
-                told.room(),
-                List.of(),
-                told.isUnprotected(),
-                told.leasesNetworkDisks())
-            .withSsh(told.ssh()),
+            shown(told.version()),
+            told.hasWatchdog(),
+            told.room(),
+            List.of(),
+            told.isUnprotected(),
+            told.leasesNetworkDisks(),
+            Optional.empty(),
+            List.of(),
+            told.ssh()),
         record.fireTimeout(),
         record.settings(),
         List.of(),
@@ -433,15 +431,11 @@ final class HostRegistry implements HostPublications {
    */
   private List<ExpiredRenewal> foundDead() {
     List<ExpiredRenewal> dead =
-        manager.lockspaces().hostsIfKnown(lockspace()).stream()
+        manager.lockspaces().hostsIfKnown(LOCKSPACE).stream()
             .filter(host -> host.state() == HostState.DEAD && !host.declaredDead())
             .map(ExpiredRenewal::of)
             .toList();
-    return dead.isEmpty() || hasLeaseholdFormat() ? dead : List.of();
-  }
-
-  private boolean hasLeaseholdFormat() {
-    return manager.outages().view(lockspace()).filter(OutageView::hasLeaseholdFormat).isPresent();
+    return dead.isEmpty() || manager.outages().hasLeaseholdFormat(LOCKSPACE) ? dead : List.of();
   }
 
   /**

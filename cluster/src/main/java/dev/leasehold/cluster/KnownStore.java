@@ -23,7 +23,6 @@ import dev.leasehold.ondisk.SafeText;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
@@ -311,7 +310,7 @@ public final class KnownStore {
    */
   Optional<Predecessor> unprovenPredecessor(String bootId) {
     return self(bootId)
-        .filter(self -> self.networkCards().isEmpty() || isThisMachine(self))
+        .filter(this::mayBeThisMachine)
         .map(self -> Predecessor.unproven(self.signature(), self.member().generation()));
   }
 
@@ -324,7 +323,7 @@ public final class KnownStore {
   public boolean wasBefore(String bootId, Member member) {
     return selves()
         .filter(self -> self.member().equals(member) && !self.bootId().equals(bootId))
-        .anyMatch(self -> self.networkCards().isEmpty() || isThisMachine(self));
+        .anyMatch(this::mayBeThisMachine);
   }
 
   /**
@@ -332,10 +331,7 @@ public final class KnownStore {
    * from.
    */
   public List<Member> ownMembers() {
-    return selves()
-        .filter(self -> self.networkCards().isEmpty() || isThisMachine(self))
-        .map(Self::member)
-        .toList();
+    return selves().filter(this::mayBeThisMachine).map(Self::member).toList();
   }
 
   /** All members that this host remembers to have been, the latest first. */
@@ -347,11 +343,16 @@ public final class KnownStore {
   /** Whether this host wrote a delta lease, and not a host that it was cloned from. */
   boolean isOwn(LeaderRecord record) {
     return self()
-        .filter(self -> self.networkCards().isEmpty() || isThisMachine(self))
+        .filter(this::mayBeThisMachine)
         .map(Self::member)
         .filter(own -> own.hostId() == record.ownerId())
         .filter(own -> Long.compareUnsigned(record.ownerGeneration(), own.generation()) <= 0)
         .isPresent();
+  }
+
+  /** Whether nothing shows that a memory was copied from another machine. */
+  private boolean mayBeThisMachine(Self self) {
+    return self.networkCards().isEmpty() || isThisMachine(self);
   }
 
   private boolean isThisMachine(Self self) {
@@ -414,8 +415,7 @@ public final class KnownStore {
    */
   private Optional<Memory> read(String record) {
     try {
-      Optional<Fields> fields = memory.read(record, KIND);
-      return fields.isEmpty() ? Optional.empty() : Optional.of(decode(fields.get()));
+      return memory.read(record, KIND, KnownStore::decode);
     } catch (IOException e) {
       return Optional.of(new Memory("", 0, Optional.empty(), Optional.empty(), List.of()));
     }
@@ -424,9 +424,7 @@ public final class KnownStore {
   private static Memory decode(Fields fields) throws DamagedRecordException {
     Optional<Identified> store = Optional.empty();
     if (fields.find("identity").isPresent()) {
-      LockspaceIdentity identity =
-          new LockspaceIdentity(
-              fields.get("identity", UUID::fromString), fields.get("made", Long::parseLong));
+      LockspaceIdentity identity = identityIn(fields);
       store =
           Optional.of(
               new Identified(
@@ -437,18 +435,19 @@ public final class KnownStore {
     }
     Optional<Self> self =
         fields.find("host_id").isPresent() ? Optional.of(selfIn(fields)) : Optional.empty();
-    List<Self> earlier = new ArrayList<>();
-    for (Fields item : fields.items("earlier")) {
-      earlier.add(selfIn(item));
-    }
+    List<Self> earlier = fields.items("earlier", KnownStore::selfIn);
     return new Memory(
         fields.text("path"), fields.get("order", Long::parseLong), store, self, earlier);
   }
 
+  static LockspaceIdentity identityIn(Fields fields) throws DamagedRecordException {
+    return new LockspaceIdentity(
+        fields.get("identity", UUID::fromString), fields.get("made", Long::parseLong));
+  }
+
   private static Self selfIn(Fields fields) throws DamagedRecordException {
-    long generation = fields.get("generation", Long::parseUnsignedLong);
     return new Self(
-        fields.get("host_id", hostId -> new Member(Long.parseLong(hostId), generation)),
+        StoreOutagePort.memberIn(fields),
         fields.get("signature", Name::ofOwner),
         fields.text("boot_id"),
         fields.all("network_card"));
@@ -488,10 +487,10 @@ public final class KnownStore {
     self.ifPresent(it -> withSelf(fields, it));
     fields.putItems("earlier", earlier.stream().map(it -> withSelf(new Fields(), it)).toList());
     try {
-      memory.replace(name, KIND.encode(fields));
+      memory.save(name, KIND, fields);
       return Optional.empty();
     } catch (IOException e) {
-      return Optional.of(memory.describe(name) + " cannot be written: " + Reason.of(e));
+      return Optional.of(String.valueOf(e.getMessage()));
     }
   }
 

@@ -3,6 +3,7 @@ package dev.leasehold.cluster;
 
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.store.LockspaceSnapshot;
@@ -10,7 +11,6 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
@@ -31,6 +31,14 @@ record LastSeen(List<String> hosts, boolean hasLeaseholdFormat, List<Renewal> re
 
   /** One renewal of a host, with its timestamp by that host's clock. */
   record Renewal(Member member, long timestamp) {
+    private static Renewal of(Fields item) throws DamagedRecordException {
+      return new Renewal(StoreOutagePort.memberIn(item), item.get("timestamp", Long::parseLong));
+    }
+
+    private Fields fields() {
+      return StoreOutagePort.fieldsOf(member).put("timestamp", timestamp);
+    }
+
     private boolean isMissingFrom(LeaderRecord record) {
       return Long.compareUnsigned(record.ownerGeneration(), member.generation()) < 0
           || (isRenewedIn(record) && record.timestamp() < timestamp);
@@ -66,37 +74,20 @@ record LastSeen(List<String> hosts, boolean hasLeaseholdFormat, List<Renewal> re
   /** Reads the record of a store; empty if it is missing or damaged. */
   static Optional<LastSeen> read(HostSystem host, String store) {
     try {
-      Optional<Fields> fields = host.memory(TOPIC).read(LeaseName.ofPath(store), KIND);
-      if (fields.isEmpty()) {
-        return Optional.empty();
-      }
-      List<Renewal> renewals = new ArrayList<>();
-      for (Fields item : fields.get().items("renewal")) {
-        renewals.add(
-            new Renewal(StoreOutagePort.memberIn(item), item.get("timestamp", Long::parseLong)));
-      }
-      return Optional.of(
-          new LastSeen(
-              fields.get().all("host"),
-              fields.get().get("leasehold_format", Boolean::parseBoolean),
-              renewals));
+      return host.memory(TOPIC).read(LeaseName.ofPath(store), KIND, LastSeen::of);
     } catch (IOException e) {
       return Optional.empty();
     }
   }
 
+  private static LastSeen of(Fields fields) throws DamagedRecordException {
+    boolean format = fields.get("leasehold_format", Boolean::parseBoolean);
+    return new LastSeen(fields.all("host"), format, fields.items("renewal", Renewal::of));
+  }
+
   void write(HostSystem host, String store) throws IOException {
-    Fields fields =
-        new Fields()
-            .putAll("host", hosts)
-            .put("leasehold_format", hasLeaseholdFormat)
-            .putItems(
-                "renewal",
-                renewals.stream()
-                    .map(
-                        it ->
-                            StoreOutagePort.fieldsOf(it.member()).put("timestamp", it.timestamp()))
-                    .toList());
+    Fields fields = new Fields().putAll("host", hosts).put("leasehold_format", hasLeaseholdFormat);
+    fields.putItems("renewal", renewals.stream().map(Renewal::fields).toList());
     host.memory(TOPIC).replace(LeaseName.ofPath(store), KIND.encode(fields));
   }
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
+import dev.leasehold.cluster.LastSeen.Renewal;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LockspaceView;
-import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.lease.Member;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -24,7 +24,7 @@ final class LastSeenKeeper {
   private Optional<LastSeen> written;
 
   /** The renewals that are written next, once they are old enough. */
-  private List<LastSeen.Renewal> ageing = List.of();
+  private List<Renewal> ageing = List.of();
 
   LastSeenKeeper(ClusterServices services, String store) {
     this.services = services;
@@ -34,34 +34,25 @@ final class LastSeenKeeper {
 
   /** Notes the renewals and the names of the hosts that this host has just read in the store. */
   synchronized void observe(LockspaceView own, List<HostView> hosts, List<String> names) {
-    LastSeen.Renewal mine =
-        new LastSeen.Renewal(new Member(own.spec().hostId(), own.generation()), own.lastSuccess());
-    List<LastSeen.Renewal> renewals =
+    Renewal mine =
+        new Renewal(new Member(own.spec().hostId(), own.generation()), own.lastSuccess());
+    List<Renewal> renewals =
         Stream.concat(
                 Stream.of(mine),
                 hosts.stream()
                     .filter(
                         it -> it.hostId() != own.spec().hostId() && it.state() == HostState.LIVE)
                     .limit(LastSeen.MAX_HOSTS)
-                    .map(
-                        it ->
-                            new LastSeen.Renewal(
-                                new Member(it.hostId(), it.generation()), it.timestamp())))
+                    .map(it -> new Renewal(it.member(), it.timestamp())))
             .toList();
-    List<LastSeen.Renewal> certain = written.map(LastSeen::renewals).orElse(List.of());
+    List<Renewal> certain = written.map(LastSeen::renewals).orElse(List.of());
     if (ageing.isEmpty() || !ageing.getFirst().member().equals(mine.member())) {
       ageing = renewals;
     } else if (mine.timestamp() - ageing.getFirst().timestamp() >= 8L * own.ioTimeout()) {
       certain = ageing;
       ageing = renewals;
     }
-    boolean format =
-        services
-            .manager()
-            .outages()
-            .view(own.spec().name())
-            .filter(OutageView::hasLeaseholdFormat)
-            .isPresent();
+    boolean format = services.manager().outages().hasLeaseholdFormat(own.spec().name());
     List<String> kept = names.stream().limit(LastSeen.MAX_HOSTS).toList();
     latest = Optional.of(new LastSeen(kept, format, renewals));
     write(new LastSeen(kept, format, certain));

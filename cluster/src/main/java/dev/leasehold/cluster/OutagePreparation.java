@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.HostSystem;
@@ -13,7 +12,6 @@ import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
-import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.StorageException;
@@ -120,7 +118,7 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
       try {
         FormatConversion.convertUnused(
             new LeaseArea(file, 0, lockspace.geometry()),
-            Name.of(LeaseholdConfig.LOCKSPACE),
+            StoreAddress.LOCKSPACE,
             toLeasehold,
             TIMEOUT,
             host.clock());

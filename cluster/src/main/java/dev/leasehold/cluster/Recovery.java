@@ -26,7 +26,6 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
-import java.util.UUID;
 
 /**
  * The recovery of a lease store that was lost, restored from a backup or rolled back
@@ -50,17 +49,12 @@ public record Recovery(LockspaceIdentity identity, String fingerprint, List<Stri
   }
 
   private static Optional<Recovery> read(LeaseStore store) throws IOException {
-    Optional<Fields> found = store.records().read(RECORD, KIND);
-    if (found.isEmpty()) {
-      return Optional.empty();
-    }
-    Fields fields = found.get();
-    return Optional.of(
-        new Recovery(
-            new LockspaceIdentity(
-                fields.get("identity", UUID::fromString), fields.get("made", Long::parseLong)),
-            fields.text("fingerprint"),
-            fields.all("awaited")));
+    return store.records().read(RECORD, KIND, Recovery::decode);
+  }
+
+  private static Recovery decode(Fields fields) throws DamagedRecordException {
+    return new Recovery(
+        KnownStore.identityIn(fields), fields.text("fingerprint"), fields.all("awaited"));
   }
 
   /** Returns the recovery that has made a store what it is now, whether it is finished or not. */
@@ -102,7 +96,7 @@ public record Recovery(LockspaceIdentity identity, String fingerprint, List<Stri
       HostSystem host, LeaseStore store, Timing timing, Pause pause) throws LeaseException {
     HeartbeatMonitor monitor = new HeartbeatMonitor(store, host, timing);
     while (true) {
-      List<HeartbeatMonitor.Sighting> hosts = monitor.poll().present();
+      List<HeartbeatMonitor.Sighting> hosts = monitor.poll();
       Optional<String> live =
           hosts.stream()
               .filter(it -> it.heartbeat().wasSeen())
@@ -164,11 +158,7 @@ public record Recovery(LockspaceIdentity identity, String fingerprint, List<Stri
 
   private static void removeLease(LeaseStore store, String lease)
       throws LeaseException, StorageException, IOException {
-    if (store
-        .inspect(lease)
-        .map(StoreEntry::content)
-        .filter(it -> it != StoreEntry.Content.OTHER)
-        .isPresent()) {
+    if (store.inspect(lease).filter(it -> it.content() != StoreEntry.Content.OTHER).isPresent()) {
       try (BlockStore file = store.open(lease, Duration.ofSeconds(10))) {
         store.unlink(lease, file);
       }
@@ -210,15 +200,8 @@ public record Recovery(LockspaceIdentity identity, String fingerprint, List<Stri
   }
 
   private void write(LeaseStore store) throws IOException {
-    store
-        .records()
-        .replace(
-            RECORD,
-            KIND.encode(
-                new Fields()
-                    .put("identity", identity.id())
-                    .put("made", identity.createdAt())
-                    .put("fingerprint", fingerprint)
-                    .putAll("awaited", awaited)));
+    Fields fields = new Fields().put("identity", identity.id()).put("made", identity.createdAt());
+    fields.put("fingerprint", fingerprint).putAll("awaited", awaited);
+    store.records().replace(RECORD, KIND.encode(fields));
   }
 }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
+import static dev.leasehold.cluster.config.StoreAddress.LOCKSPACE;
+
 import dev.leasehold.cluster.config.ClusterSettings;
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
@@ -12,7 +13,6 @@ import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.port.Tasks;
-import dev.leasehold.ondisk.Name;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
@@ -35,7 +35,7 @@ public final class RunPublisher implements AutoCloseable {
   private final LeaseManager manager;
   private final HostSystem host;
   private final LeaseStore store;
-  private final Name lockspace;
+
   private final HostRegistry registry;
   private final BoundedCalls calls;
   private final Tasks.Signal closed;
@@ -49,11 +49,11 @@ public final class RunPublisher implements AutoCloseable {
     this.manager = manager;
     this.host = host;
     this.store = LeaseStore.at(host, address);
-    this.lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
+
     this.registry = new HostRegistry(manager, host, store, () -> clusterFireTimeout);
     this.calls = host.calls(ClusterServices.CALL, 1);
     this.closed = tasks.newSignal();
-    manager.lockspaces().waitBy(lockspace, address.lockspacePath(), registry);
+    manager.lockspaces().waitBy(LOCKSPACE, address.lockspacePath(), registry);
     tasks.start("host records in " + store.path(), this::keepRecords);
   }
 
@@ -76,7 +76,7 @@ public final class RunPublisher implements AutoCloseable {
     long dueAt = host.clock().bootNanos() + QUIET_POLL.toNanos();
     while (!closed.await(0, poll)) {
       long now = host.clock().bootNanos();
-      Optional<LockspaceView> member = manager.lockspaces().find(lockspace);
+      Optional<LockspaceView> member = manager.lockspaces().find(LOCKSPACE);
       if (now - dueAt >= 0 || member.isEmpty() || isAnyUnresponsive()) {
         dueAt = now + QUIET_POLL.toNanos();
         refresh(member.filter(it -> !it.dead() && !it.missing() && it.lastResult().isEmpty()));

@@ -5,7 +5,6 @@ import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.LockspaceView;
-import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
 import java.util.Optional;
@@ -15,7 +14,7 @@ import java.util.function.Consumer;
  * Checks before each join that this host may join the lease store, and creates its lockspace if the
  * store is new. Blocks on storage.
  */
-final class StoreAdmission implements StoreMembership.Admission {
+final class StoreAdmission {
   /** The time limit for creating a lockspace, which takes three steps of at most a minute each. */
   private static final Duration CREATION = Duration.ofMinutes(4);
 
@@ -29,29 +28,18 @@ final class StoreAdmission implements StoreMembership.Admission {
     this.creations = services.host().calls(CREATION, ClusterServices.MAX_CALLS);
   }
 
-  @Override
-  public Consumer<LockspaceView> admit() throws LeaseFailure {
+  /**
+   * Checks that the store may be joined, and creates its lockspace if that is due.
+   *
+   * @return what is to be done once the store is joined
+   */
+  Consumer<LockspaceView> admit() throws LeaseFailure {
     LeaseStore store = membership.store();
     KnownStore known = membership.known();
-    Timing timing = new Timing(services.config().ioTimeout(), services.fireTimeout());
-    StoreSwitch change = new StoreSwitch(services.host(), known, timing, this::sleep);
+
+    StoreSwitch change = new StoreSwitch(services.host(), known, services.timing(), this::sleep);
     String lockspace = "the lockspace " + store.address().lockspacePath();
-    boolean exists =
-        membership
-            .calls()
-            .get(
-                lockspace,
-                () -> {
-                  change.requireShared();
-                  boolean isReady = store.adoptLockspace(services.config());
-                  if (isReady) {
-                    known.requireSame(membership.identity());
-                    known.requireCurrent();
-                  } else {
-                    known.requireNew();
-                  }
-                  return isReady;
-                });
+    boolean exists = membership.calls().get(lockspace, () -> checkLockspace(change));
     if (!exists) {
       creations.run(
           lockspace, () -> store.createLockspace(services.host().randomId(), services.config()));
@@ -66,6 +54,21 @@ final class StoreAdmission implements StoreMembership.Admission {
         identify(joined);
       }
     };
+  }
+
+  /**
+   * Checks that the store is the one that this host knows, and returns whether it has a lockspace.
+   */
+  private boolean checkLockspace(StoreSwitch change) throws LeaseFailure {
+    change.requireShared();
+    boolean exists = membership.store().adoptLockspace(services.config());
+    if (exists) {
+      membership.known().requireSame(membership.identity());
+      membership.known().requireCurrent();
+    } else {
+      membership.known().requireNew();
+    }
+    return exists;
   }
 
   private boolean sleep(Duration duration) {
@@ -85,7 +88,7 @@ final class StoreAdmission implements StoreMembership.Admission {
   /** Gives an identity to a lockspace that sanlock has made. The next renewal reads it. */
   private void identify(LockspaceView joined) {
     try {
-      services.manager().lockspaces().identify(joined.spec().name());
+      services.lockspaces().identify(joined.spec().name());
     } catch (LeaseException e) {
       services.log().info(joined.spec().path() + " has no identity yet: " + e.getMessage());
     }

@@ -29,10 +29,7 @@ public enum StoreFormat {
    * @throws IOException also if the record is damaged
    */
   public static Optional<StoreFormat> wanted(Records store) throws IOException {
-    Optional<Fields> fields = store.read(RECORD, KIND);
-    return fields.isEmpty()
-        ? Optional.empty()
-        : Optional.of(fields.get().get("format", StoreFormat::valueOf));
+    return store.read(RECORD, KIND, fields -> fields.get("format", StoreFormat::valueOf));
   }
 
   /** Asks all members of a store to convert their delta leases to this format. */

@@ -2,6 +2,7 @@
 package dev.leasehold.cluster;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
@@ -102,17 +103,6 @@ final class StoreMembership implements AutoCloseable {
    */
   private record State(Phase phase, Instant since, Optional<Problem> obstacle, long failures) {}
 
-  /** The conditions of a join. */
-  @FunctionalInterface
-  interface Admission {
-    /**
-     * Checks that the store may be joined, and creates its lockspace if that is due.
-     *
-     * @return what is to be done once the store is joined
-     */
-    Consumer<LockspaceView> admit() throws LeaseFailure;
-  }
-
   private final ClusterServices services;
   private final Lockspaces lockspaces;
   private final LeaseStore store;
@@ -151,9 +141,9 @@ final class StoreMembership implements AutoCloseable {
 
   StoreMembership(ClusterServices services, LeaseStore store, HostRegistry registry) {
     this.services = services;
-    this.lockspaces = services.manager().lockspaces();
+    this.lockspaces = services.lockspaces();
     this.store = store;
-    this.name = Name.of(LeaseholdConfig.LOCKSPACE);
+    this.name = StoreAddress.LOCKSPACE;
     this.known = new KnownStore(services.host(), store);
     this.lastSeen = new LastSeenKeeper(services, store.path());
     this.registry = registry;
@@ -167,17 +157,18 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /** Begins to join, and returns at once. */
-  void start(Admission admission) {
+  void start() {
     lockspaces.waitBy(name, lockspacePath(), registry);
     outages.start();
     services.manager().addListener(listener);
-    services.tasks().start("membership of " + store.path(), () -> run(admission));
+    services.tasks().start("membership of " + store.path(), this::run);
     services.tasks().start("host records in " + store.path(), this::keepRecords);
   }
 
   // ---- the life of a membership ----
 
-  private void run(Admission admission) {
+  private void run() {
+    StoreAdmission admission = new StoreAdmission(services, this);
     Duration pause = FIRST_PAUSE;
     while (phase() != Phase.ENDED) {
       long seen = wanted.version();
@@ -203,7 +194,7 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /** Takes one step. The engine knows whether the lockspace is joined, and the phase follows it. */
-  private void advance(Admission admission) {
+  private void advance(StoreAdmission admission) {
     Optional<LockspaceView> joined = joined();
     switch (phase()) {
       case JOINING, BLOCKED, REFUSED, MEMBER -> {
@@ -250,7 +241,7 @@ final class StoreMembership implements AutoCloseable {
     return before;
   }
 
-  private void attempt(Admission admission) {
+  private void attempt(StoreAdmission admission) {
     try {
       join(admission);
     } catch (LeaseFailure e) {
@@ -286,7 +277,7 @@ final class StoreMembership implements AutoCloseable {
    * Makes one attempt to join. Returns without having joined if a client of the sanlock socket is
    * joining or leaving.
    */
-  private void join(Admission admission) throws LeaseFailure, LeaseException {
+  private void join(StoreAdmission admission) throws LeaseFailure, LeaseException {
     Optional<LockspaceView> other = inEngine();
     if (other.isPresent()) {
       if (other.get().spec().path().equals(lockspacePath())) {
@@ -398,7 +389,7 @@ final class StoreMembership implements AutoCloseable {
     List<Member> left =
         hosts.stream()
             .filter(host -> host.state() == HostState.FREE)
-            .map(host -> new Member(host.hostId(), host.generation()))
+            .map(HostView::member)
             .limit(MAX_RETIRED)
             .toList();
     if (!left.isEmpty() && now >= retiredDueAt) {
@@ -421,9 +412,7 @@ final class StoreMembership implements AutoCloseable {
     readRetired(all);
     List<String> hosts =
         HostNames.ofCluster(
-            all.stream()
-                .filter(host -> !retired.contains(new Member(host.hostId(), host.generation())))
-                .map(HostView::ownerName));
+            all.stream().filter(host -> !retired.contains(host.member())).map(HostView::ownerName));
     if (view.lastResult().isEmpty()) {
       lastSeen.observe(view, all, hosts);
     }
@@ -535,13 +524,12 @@ final class StoreMembership implements AutoCloseable {
    * @param before the io timeout of that user in seconds; 0 for this host's own
    */
   private Duration maxJoinTime(int before) {
-    Timing timing = new Timing(services.config().ioTimeout(), services.fireTimeout());
-    return timing.hostDead(before).plus(maxReadBack(before));
+    return services.timing().hostDead(before).plus(maxReadBack(before));
   }
 
   /** The longest time that a join takes after it has written this host's delta lease. */
   private Duration maxReadBack(int before) {
-    Timing timing = new Timing(services.config().ioTimeout(), services.fireTimeout());
+    Timing timing = services.timing();
     return timing.deltaShortDelay(before).plus(timing.renewal()).plusSeconds(10);
   }
 

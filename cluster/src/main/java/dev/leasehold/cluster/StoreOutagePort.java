@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
-import dev.leasehold.cluster.config.LeaseholdConfig;
+import static dev.leasehold.cluster.config.StoreAddress.LOCKSPACE;
+
 import dev.leasehold.cluster.config.OutageSettings;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
@@ -14,14 +15,12 @@ import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.outage.OutagePolicy;
 import dev.leasehold.engine.outage.OutagePort;
-import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.outage.Outages;
 import dev.leasehold.engine.outage.PromiseMessage;
 import dev.leasehold.engine.outage.WitnessNotes;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LockspaceIdentity;
-import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.OutageTerms;
 import dev.leasehold.ondisk.SafeText;
 import dev.leasehold.storage.Reason;
@@ -85,7 +84,7 @@ final class StoreOutagePort implements OutagePort {
 
   private final ClusterServices services;
   private final LeaseStore store;
-  private final Name lockspace;
+
   private final Records memory;
   private final String name;
   private final BoundedCalls reads;
@@ -99,7 +98,7 @@ final class StoreOutagePort implements OutagePort {
   StoreOutagePort(ClusterServices services, LeaseStore store) {
     this.services = services;
     this.store = store;
-    this.lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
+
     this.memory = services.host().memory(TOPIC);
     this.name = LeaseName.ofPath(store.path());
     this.reads = services.host().calls(ClusterServices.CALL, 1);
@@ -109,7 +108,7 @@ final class StoreOutagePort implements OutagePort {
   void start() {
     contacts = loadContacts();
     savedContacts = contacts;
-    outages().use(lockspace, store.address().lockspacePath(), this);
+    outages().use(LOCKSPACE, store.address().lockspacePath(), this);
   }
 
   private Outages outages() {
@@ -150,10 +149,10 @@ final class StoreOutagePort implements OutagePort {
   }
 
   private void sendTo(long hostId, PromiseMessage question) {
-    contacts.ifPresent(
-        known ->
-            Optional.ofNullable(known.byHostId().get(hostId))
-                .ifPresent(to -> services.network().send(known.store(), to.addresses(), question)));
+    Optional<Contacts> known = contacts;
+    known
+        .map(it -> it.byHostId().get(hostId))
+        .ifPresent(to -> services.network().send(known.get().store(), to.addresses(), question));
   }
 
   @Override
@@ -203,10 +202,7 @@ final class StoreOutagePort implements OutagePort {
                   fields.get("long_time", Integer::parseInt),
                   Set.copyOf(fields.all("witness", Long::parseLong))));
     }
-    List<Member> answered = new ArrayList<>();
-    for (Fields item : fields.items("answered")) {
-      answered.add(memberIn(item));
-    }
+    List<Member> answered = fields.items("answered", StoreOutagePort::memberIn);
     return new WitnessNotes(
         member,
         terms,
@@ -227,19 +223,12 @@ final class StoreOutagePort implements OutagePort {
     if (notes.isReconnecting()) {
       fields.put("reconnecting", "yes");
     }
-    notes
-        .terms()
-        .ifPresent(
-            terms ->
-                fields
-                    .put("short_time", terms.shortTime())
-                    .put("long_time", terms.longTime())
-                    .putAll("witness", terms.witnesses()));
-    try {
-      memory.replace(name, NOTES.encode(fields));
-    } catch (IOException e) {
-      throw new IOException(memory.describe(name) + " cannot be written: " + Reason.of(e), e);
+    if (notes.terms().isPresent()) {
+      OutageTerms terms = notes.terms().get();
+      fields.put("short_time", terms.shortTime()).put("long_time", terms.longTime());
+      fields.putAll("witness", terms.witnesses());
     }
+    memory.save(name, NOTES, fields);
   }
 
   // ---- for the cluster ----
@@ -256,22 +245,21 @@ final class StoreOutagePort implements OutagePort {
         // If the store was created anew, the saved contacts still have the identity of the old
         // lockspace. So the identity that the engine has read must match, too.
         .filter(_ -> identity().orElse(about).equals(about))
-        .flatMap(_ -> outages().receive(lockspace, message));
+        .flatMap(_ -> outages().receive(LOCKSPACE, message));
   }
 
   /** The identity of the lockspace, once the engine has read it. That happens early in a join. */
   private Optional<UUID> identity() {
     return services
-        .manager()
         .lockspaces()
-        .find(lockspace)
+        .find(LOCKSPACE)
         .filter(view -> view.spec().path().equals(store.address().lockspacePath()))
         .flatMap(LockspaceView::identity)
         .map(LockspaceIdentity::id);
   }
 
   boolean hasLeaseholdFormat() {
-    return outages().view(lockspace).filter(OutageView::hasLeaseholdFormat).isPresent();
+    return outages().hasLeaseholdFormat(LOCKSPACE);
   }
 
   /** This host's outage state; empty while it has no delta lease in the store. */
@@ -279,16 +267,15 @@ final class StoreOutagePort implements OutagePort {
     Map<Long, String> names = new TreeMap<>();
     contacts.ifPresent(known -> known.byHostId().forEach((id, its) -> names.put(id, its.name())));
     services
-        .manager()
         .lockspaces()
-        .hostsIfKnown(lockspace)
+        .hostsIfKnown(LOCKSPACE)
         .forEach(host -> names.putIfAbsent(host.hostId(), HostNames.displayName(host.ownerName())));
     return outages()
-        .view(lockspace)
+        .view(LOCKSPACE)
         .map(
             view ->
                 new OutageStanding(
-                    store.address(), view, outages().peers(lockspace), names, announced()));
+                    store.address(), view, outages().peers(LOCKSPACE), names, announced()));
   }
 
   /**
@@ -298,18 +285,7 @@ final class StoreOutagePort implements OutagePort {
   void refresh() {
     Optional<UUID> identity = identity();
     try {
-      reads.run(
-          "the records in " + store.path(),
-          () -> {
-            try {
-              readRequestedSettings();
-              if (identity.isPresent()) {
-                readContacts(identity.get());
-              }
-            } catch (IOException e) {
-              services.log().debug("the witnesses in " + store.path() + ": " + Reason.of(e));
-            }
-          });
+      reads.run("the records in " + store.path(), () -> readRecords(identity));
     } catch (LeaseFailure e) {
       // Storage that hangs is reported by the renewals.
     }
@@ -320,13 +296,17 @@ final class StoreOutagePort implements OutagePort {
     Optional<T> read(Records records) throws IOException;
   }
 
-  private void readRequestedSettings() throws IOException {
-    requestedSettings =
-        Optional.of(
-            new RequestedSettings(
-                readIfValid(StoreFormat::wanted),
-                readIfValid(AnnouncedOutage::read),
-                failsOverFast()));
+  private void readRecords(Optional<UUID> identity) {
+    try {
+      Optional<StoreFormat> format = readIfValid(StoreFormat::wanted);
+      Optional<AnnouncedOutage> outage = readIfValid(AnnouncedOutage::read);
+      requestedSettings = Optional.of(new RequestedSettings(format, outage, failsOverFast()));
+      if (identity.isPresent()) {
+        readContacts(identity.get());
+      }
+    } catch (IOException e) {
+      services.log().debug("the witnesses in " + store.path() + ": " + Reason.of(e));
+    }
   }
 
   /** A fast failover would stop the survivors' guests on storage that a dead host stalls. */
@@ -349,8 +329,8 @@ final class StoreOutagePort implements OutagePort {
   private void readContacts(UUID identity) throws IOException {
     // For each host that is asked, whether it answers.
     Map<Long, Boolean> asked = new TreeMap<>();
-    outages().peers(lockspace).forEach(peer -> asked.put(peer.hostId(), peer.answers()));
-    outages().view(lockspace).stream()
+    outages().peers(LOCKSPACE).forEach(peer -> asked.put(peer.hostId(), peer.answers()));
+    outages().view(LOCKSPACE).stream()
         .flatMap(view -> view.witnesses().stream())
         .forEach(it -> asked.merge(it.hostId(), it.answer().isPresent(), Boolean::logicalOr));
     long now = services.clock().bootNanos();
@@ -398,19 +378,19 @@ final class StoreOutagePort implements OutagePort {
 
   private Optional<Contacts> loadContacts() {
     try {
-      Optional<Fields> fields = memory.read(contactsName(), CONTACTS);
-      if (fields.isEmpty()) {
-        return Optional.empty();
-      }
-      Map<Long, Contact> witnesses = new TreeMap<>();
-      for (Fields item : fields.get().items("witness")) {
-        witnesses.put(
-            item.get("host_id", Long::parseLong),
-            new Contact(item.text("name"), item.all("address")));
-      }
-      return Optional.of(new Contacts(fields.get().get("store", UUID::fromString), witnesses));
+      return memory.read(contactsName(), CONTACTS, StoreOutagePort::contactsIn);
     } catch (IOException e) {
       return Optional.empty(); // The addresses are read from the store again.
     }
+  }
+
+  private static Contacts contactsIn(Fields fields) throws DamagedRecordException {
+    Map<Long, Contact> witnesses = new TreeMap<>();
+    for (Fields item : fields.items("witness")) {
+      witnesses.put(
+          item.get("host_id", Long::parseLong),
+          new Contact(item.text("name"), item.all("address")));
+    }
+    return new Contacts(fields.get("store", UUID::fromString), witnesses);
   }
 }

@@ -10,7 +10,6 @@ import dev.leasehold.cluster.state.Records;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.outage.SplitNotes;
-import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
@@ -74,10 +73,6 @@ public final class StoreSplitNotes implements SplitNotes {
                         .put("generation", Long.toUnsignedString(record.generation()))
                         .put("timestamp", Long.toUnsignedString(record.timestamp())))
             .toList();
-    try {
-      memory.replace(name, KIND.encode(new Fields().putItems("host", items)));
-    } catch (IOException e) {
-      throw new IOException(memory.describe(name) + " cannot be written: " + Reason.of(e), e);
-    }
+    memory.save(name, KIND, new Fields().putItems("host", items));
   }
 }

@@ -109,7 +109,7 @@ public record StoreSwitch(
     HeartbeatMonitor monitor = new HeartbeatMonitor(store, host, timing);
     while (true) {
       List<Sighting> others =
-          monitor.poll().present().stream()
+          monitor.poll().stream()
               .filter(other -> !former.isOwn(other.record()) && isWaitedFor.test(other.liveness()))
               .toList();
       Optional<Sighting> living =

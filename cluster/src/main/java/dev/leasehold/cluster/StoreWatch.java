@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
-import dev.leasehold.cluster.config.LeaseholdConfig;
+import static dev.leasehold.cluster.config.StoreAddress.LOCKSPACE;
+
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
@@ -16,7 +17,6 @@ import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaseException;
-import dev.leasehold.ondisk.Name;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -33,7 +33,7 @@ public final class StoreWatch {
   private final LeaseManager manager;
   private final Clock clock;
   private final StoreAddress store;
-  private final Name lockspace;
+
   private final int ioTimeout;
 
   /** When each host was last known to be alive. */
@@ -52,16 +52,15 @@ public final class StoreWatch {
     this.clock = clock;
     this.store = store;
     this.ioTimeout = ioTimeout;
-    this.lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
   }
 
   /** Returns the host id and generation of this host; empty unless its delta lease is valid. */
   public Optional<Member> member() {
     try {
-      manager.lockspaces().ensureValid(lockspace);
+      manager.lockspaces().ensureValid(LOCKSPACE);
       return manager
           .lockspaces()
-          .find(lockspace)
+          .find(LOCKSPACE)
           .filter(space -> !space.missing())
           .map(space -> new Member(space.spec().hostId(), space.generation()));
     } catch (LeaseException e) {
@@ -72,7 +71,7 @@ public final class StoreWatch {
   /** Whether this host has lost the store, or has failed to renew its lease there. */
   public boolean isUnavailable() {
     return member().isEmpty()
-        || manager.lockspaces().find(lockspace).flatMap(LockspaceView::lastResult).isPresent();
+        || manager.lockspaces().find(LOCKSPACE).flatMap(LockspaceView::lastResult).isPresent();
   }
 
   /**
@@ -80,7 +79,7 @@ public final class StoreWatch {
    * does not answer at all extends nothing. Does not block.
    */
   public Duration extended(Duration limit, int transfers) {
-    return limit.plus(manager.lockspaces().latency(lockspace).multipliedBy(transfers));
+    return limit.plus(manager.lockspaces().latency(LOCKSPACE).multipliedBy(transfers));
   }
 
   /** Returns the leases that the processes of this host hold or wait for. Does not block. */
@@ -99,9 +98,9 @@ public final class StoreWatch {
     }
     try {
       Map<Member, Liveness> all = new HashMap<>();
-      for (HostView host : manager.lockspaces().hostStatus(lockspace)) {
+      for (HostView host : manager.lockspaces().hostStatus(LOCKSPACE)) {
         if (host.hostId() != me.get().hostId()) {
-          Member member = new Member(host.hostId(), host.generation());
+          Member member = host.member();
           Liveness liveness = liveness(member, host);
           // No lease can be acquired on split storage, so no failover is to begin.
           boolean waits = host.respite().isSplit() && liveness.hasMissedRenewal();
@@ -118,9 +117,9 @@ public final class StoreWatch {
 
   /** Returns the hosts that this host's last renewal has found live. Does not block. */
   public List<Member> liveMembers() {
-    return manager.lockspaces().hostsIfKnown(lockspace).stream()
+    return manager.lockspaces().hostsIfKnown(LOCKSPACE).stream()
         .filter(it -> Heartbeat.of(it, ioTimeout, clock.bootNanos()).liveness().isLive())
-        .map(it -> new Member(it.hostId(), it.generation()))
+        .map(HostView::member)
         .toList();
   }
 
@@ -156,7 +155,7 @@ public final class StoreWatch {
       LockspaceOnDisk record =
           manager
               .lockspaces()
-              .readLockspace(store.lockspacePath(), 0, host.hostId(), Optional.of(lockspace));
+              .readLockspace(store.lockspacePath(), 0, host.hostId(), Optional.of(LOCKSPACE));
       if (record.generation() != host.generation()) {
         return unconfirmed;
       }
@@ -202,8 +201,8 @@ public final class StoreWatch {
    * boot.
    */
   public Optional<Duration> uptime(Member host) {
-    return manager.lockspaces().hostsIfKnown(lockspace).stream()
-        .filter(it -> it.hostId() == host.hostId() && it.generation() == host.generation())
+    return manager.lockspaces().hostsIfKnown(LOCKSPACE).stream()
+        .filter(it -> it.member().equals(host))
         .map(it -> Duration.ofSeconds(it.timestamp()))
         .findFirst();
   }

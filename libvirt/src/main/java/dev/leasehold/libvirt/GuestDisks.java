@@ -5,10 +5,11 @@ import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainDisk;
-import dev.leasehold.libvirt.domain.LibvirtFiles;
 import java.nio.file.Path;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -27,19 +28,16 @@ public final class GuestDisks {
 
   /** Returns the paths of the disks that the guests of this host can write to. */
   public static List<String> writableOnThisHost() {
-    return domainsIn(GUESTS).flatMap(it -> leased(it).stream()).map(DomainDisk::path).toList();
-  }
-
-  private static Stream<Domain> domainsIn(List<Path> directories) {
-    return directories.stream()
-        .flatMap(
-            directory ->
-                LibvirtFiles.names(directory).stream()
-                    .flatMap(name -> Domain.read(directory, name).stream()));
+    return GUESTS.stream()
+        .flatMap(Domain::allIn)
+        .flatMap(it -> leased(it).stream())
+        .map(DomainDisk::path)
+        .toList();
   }
 
   static List<String> in(List<Path> directories) {
-    return domainsIn(directories)
+    return directories.stream()
+        .flatMap(Domain::allIn)
         .flatMap(domain -> Stream.concat(domain.disks().stream(), domain.mirrors().stream()))
         .flatMap(disk -> Stream.of(List.of(disk.path()), disk.dataFiles(), disk.backing()))
         .flatMap(List::stream)
@@ -56,17 +54,16 @@ public final class GuestDisks {
   }
 
   static Optional<List<DomainDisk>> ofGuest(String name, List<Path> directories) {
-    return directories.stream()
-        .flatMap(directory -> Domain.read(directory, name).stream())
-        .findFirst()
-        .map(GuestDisks::leased);
+    return find(name, directories).map(GuestDisks::leased);
+  }
+
+  private static Optional<Domain> find(String name, List<Path> directories) {
+    return directories.stream().flatMap(it -> Domain.read(it, name).stream()).findFirst();
   }
 
   /** Returns a disk of a guest of this host, if that is a {@linkplain #isLocal local guest}. */
   public static Optional<String> localDiskOf(String name, LocalDisks local) {
-    return GUESTS.stream()
-        .flatMap(directory -> Domain.read(directory, name).stream())
-        .findFirst()
+    return find(name, GUESTS)
         .filter(domain -> isLocal(domain, local))
         .flatMap(domain -> leased(domain).stream().map(DomainDisk::path).findFirst());
   }
@@ -106,15 +103,14 @@ public final class GuestDisks {
 
   /** Returns the disks of a guest with their backing files and data files, but without its CDs. */
   public static List<String> images(Domain domain) {
-    return domain.disks().stream()
-        .flatMap(
-            disk ->
-                Stream.of(
-                    domain.media().contains(disk.path()) ? List.<String>of() : List.of(disk.path()),
-                    disk.backingImages()))
-        .flatMap(List::stream)
-        .distinct()
-        .toList();
+    Set<String> images = new LinkedHashSet<>();
+    for (DomainDisk disk : domain.disks()) {
+      if (!domain.media().contains(disk.path())) {
+        images.add(disk.path());
+      }
+      images.addAll(disk.backingImages());
+    }
+    return List.copyOf(images);
   }
 
   /** Whether the name of an image is a path outside {@code /dev}. */

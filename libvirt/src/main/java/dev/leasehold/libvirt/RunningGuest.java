@@ -10,6 +10,7 @@ import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.domain.StatusFile;
+import dev.leasehold.linux.ProcFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -108,15 +109,7 @@ public record RunningGuest(
 
   /** The guests with writable disks that have a process, whether they run or are paused. */
   public static List<RunningGuest> allWriters(Path directory) {
-    return allWriters(directory, new HashMap<>());
-  }
-
-  /**
-   * The running or paused guests with writable disks. Only changed status files are read, because
-   * the caller keeps {@code files} from one call to the next.
-   */
-  public static List<RunningGuest> allWriters(Path directory, Map<String, StatusFile> files) {
-    return writers(directory, files, _ -> true);
+    return writers(directory, new HashMap<>(), _ -> true);
   }
 
   /**
@@ -137,7 +130,7 @@ public record RunningGuest(
           .computeIfAbsent(name, _ -> new StatusFile(directory, name))
           .readIfWritten()
           // A status file may be left over from a guest that has ended while libvirt was down.
-          .filter(status -> Files.exists(Path.of("/proc", Integer.toString(status.pid()))))
+          .filter(status -> Files.exists(ProcFile.of(status.pid())))
           .ifPresent(status -> found.put(name, status));
     }
     return found;

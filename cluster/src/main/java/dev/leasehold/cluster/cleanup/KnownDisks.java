@@ -6,7 +6,6 @@ import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
@@ -47,7 +46,7 @@ public final class KnownDisks {
   Optional<String> of(String leaseName, String noted) {
     boolean right =
         !noted.isEmpty()
-            && (LeaseName.of(noted.getBytes(StandardCharsets.UTF_8)).equals(leaseName)
+            && (LeaseName.ofPath(noted).equals(leaseName)
                 || LocalDisks.leaseNameOn(host, noted).equals(leaseName));
     return right ? Optional.of(noted) : Optional.ofNullable(byLease.get(leaseName));
   }

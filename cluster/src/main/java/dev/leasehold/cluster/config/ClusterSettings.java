@@ -90,8 +90,7 @@ public record ClusterSettings(
    * @throws DamagedRecordException also if a value is not one that its key takes
    */
   public static ClusterSettings read(Records store) throws IOException {
-    Optional<Fields> record = store.read(RECORD, KIND);
-    return record.isEmpty() ? NONE : of(record.get());
+    return store.read(RECORD, KIND, ClusterSettings::of).orElse(NONE);
   }
 
   /** Returns a configuration's value for each key that a cluster can set. */

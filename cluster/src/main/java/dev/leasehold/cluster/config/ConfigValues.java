@@ -118,13 +118,13 @@ final class ConfigValues {
   }
 
   private RestartPolicy restarts() {
-    RestartPolicy.Scope guests = RestartPolicy.Scope.valueOf(enumName(Key.RESTART_GUESTS, "none"));
+    RestartPolicy.Scope guests = RestartPolicy.Scope.of(text(Key.RESTART_GUESTS).orElse("none"));
     ConfigFiles.Found line = found.get(Key.RESTART_GUESTS);
     boolean isOwn = line != null && !line.place().equals(ClusterSettings.SOURCE);
     return new RestartPolicy(
         guests,
         tokens(Key.RESTART_FIRST),
-        Duration.ofSeconds(number(Key.RESTART_WAIT).orElse(0)),
+        duration(Key.RESTART_WAIT, Duration.ZERO),
         number(Key.RESTART_RESERVE).orElse(RestartPolicy.DEFAULT.reserve()),
         number(Key.MEMORY_OVERCOMMIT).orElse(RestartPolicy.DEFAULT.overcommit()),
         isOwn && guests == RestartPolicy.Scope.NONE);
@@ -133,8 +133,7 @@ final class ConfigValues {
   private MaintenanceSettings maintenance() {
     MaintenanceSettings defaultValue = MaintenanceSettings.DEFAULT;
     return new MaintenanceSettings(
-        Duration.ofSeconds(
-            number(Key.REBOOT_WAIT).orElse((int) defaultValue.rebootWait().toSeconds())),
+        duration(Key.REBOOT_WAIT, defaultValue.rebootWait()),
         text(Key.MIGRATE_URI).filter(uri -> !uri.isEmpty()).orElse(defaultValue.migrateUri()),
         text(Key.MIGRATE_OPTIONS).map(ConfigValues::split).orElse(defaultValue.migrateOptions()));
   }
@@ -142,10 +141,8 @@ final class ConfigValues {
   private OutageSettings outages() {
     OutageSettings defaultValue = OutageSettings.DEFAULT;
     return new OutageSettings(
-        Duration.ofSeconds(
-            number(Key.OUTAGE_TOLERANCE).orElse((int) defaultValue.tolerance().toSeconds())),
-        Duration.ofSeconds(
-            number(Key.ISOLATION_TOLERANCE).orElse((int) defaultValue.isolation().toSeconds())),
+        duration(Key.OUTAGE_TOLERANCE, defaultValue.tolerance()),
+        duration(Key.ISOLATION_TOLERANCE, defaultValue.isolation()),
         served(Key.WITNESS_LISTEN, defaultValue.listen().orElseThrow()));
   }
 
@@ -206,6 +203,10 @@ final class ConfigValues {
         key,
         "\"%s\": this host has no such %s; expected a name, \"+NUMBER\" or a number in quotes"
             .formatted(name.get(), key.text()));
+  }
+
+  private Duration duration(Key key, Duration defaultValue) {
+    return Duration.ofSeconds(number(key).orElse((int) defaultValue.toSeconds()));
   }
 
   private boolean flag(Key key, boolean defaultValue) {

@@ -49,10 +49,7 @@ record KeyType(String accepted, Predicate<ConfValue> accepts) {
 
   /** A type that accepts this word in quotes, too. */
   KeyType or(String word) {
-    return or("\"" + word + "\"", new ConfValue.Text(word)::equals);
-  }
-
-  private KeyType or(String other, Predicate<ConfValue> acceptsToo) {
-    return new KeyType(accepted + ", or " + other, accepts.or(acceptsToo));
+    return new KeyType(
+        accepted + ", or \"" + word + "\"", accepts.or(new ConfValue.Text(word)::equals));
   }
 }

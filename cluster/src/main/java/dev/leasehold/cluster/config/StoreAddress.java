@@ -4,6 +4,7 @@ package dev.leasehold.cluster.config;
 import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.ondisk.Name;
 
 /**
  * Where a lease store is.
@@ -11,6 +12,8 @@ import dev.leasehold.engine.resource.ResourceLocation;
  * @param path the absolute path of a directory or a device
  */
 public record StoreAddress(String path) {
+  /** The name of the lockspace of every store, in the form that the engine needs. */
+  public static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
 
   /** The store of the lockspace that has this path. */
   public static StoreAddress ofLockspace(String lockspacePath) {

@@ -165,7 +165,7 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
 
   @Override
   public Topic topic() {
-    return Topic.named(get(Field.TOPIC)).orElse(Topic.of(kind));
+    return Topic.named(get(Field.TOPIC)).orElse(kind.topic());
   }
 
   @Override

@@ -23,6 +23,14 @@ public interface BoundedCalls {
   interface Work {
     /** Makes the call. */
     void run() throws LeaseFailure;
+
+    /** Returns this call as one whose result is always true. */
+    default Query<Boolean> asQuery() {
+      return () -> {
+        run();
+        return true;
+      };
+    }
   }
 
   /**
@@ -49,12 +57,6 @@ public interface BoundedCalls {
 
   /** Like {@link #get}, for a call without a result. */
   default void run(String what, Work work) throws LeaseFailure {
-    boolean _ =
-        get(
-            what,
-            () -> {
-              work.run();
-              return true;
-            });
+    boolean _ = get(what, work.asQuery());
   }
 }

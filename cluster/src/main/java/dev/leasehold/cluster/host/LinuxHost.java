@@ -16,7 +16,6 @@ import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
@@ -33,7 +32,6 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * The {@link HostSystem} of a real Linux host. Thread-safe.
@@ -118,21 +116,19 @@ public record LinuxHost(Storage storage, Clock clock, Path state, Path root) imp
 
   @Override
   public boolean isSameDevice(String one, String other) {
-    return isBelowDev(one) && isBelowDev(other) && isSameBlockDevice(one, other);
+    try {
+      return isBelowDev(one)
+          && isBelowDev(other)
+          && Target.of(Path.of(one)) instanceof Target.Block device
+          && device.equals(Target.of(Path.of(other)));
+    } catch (IOException | InvalidPathException e) {
+      return false;
+    }
   }
 
   /** Whether a path can only be meant as that of a device, whether the device is there or not. */
   public static boolean isBelowDev(String path) {
     return path.startsWith("/dev/") && !(path + "/").startsWith("/dev/shm/");
-  }
-
-  private static boolean isSameBlockDevice(String one, String other) {
-    try {
-      return Target.of(Path.of(one)) instanceof Target.Block device
-          && device.equals(Target.of(Path.of(other)));
-    } catch (IOException | InvalidPathException e) {
-      return false;
-    }
   }
 
   @Override
@@ -212,15 +208,11 @@ public record LinuxHost(Storage storage, Clock clock, Path state, Path root) imp
    */
   @Override
   public Set<String> networkCards() {
-    try (Stream<Path> cards = Files.list(root.resolve("sys/class/net"))) {
-      return cards
-          .filter(card -> Files.exists(card.resolve("device")) && !isOnUsb(card))
-          .map(card -> ProcFile.textOrEmpty(card.resolve("address")))
-          .filter(address -> !address.isEmpty())
-          .collect(Collectors.toCollection(TreeSet::new));
-    } catch (IOException | UncheckedIOException e) {
-      return Set.of();
-    }
+    return ProcFile.entries(root.resolve("sys/class/net"), "*").stream()
+        .filter(card -> Files.exists(card.resolve("device")) && !isOnUsb(card))
+        .map(card -> ProcFile.textOrEmpty(card.resolve("address")))
+        .filter(address -> !address.isEmpty())
+        .collect(Collectors.toCollection(TreeSet::new));
   }
 
   private static boolean isOnUsb(Path card) {

@@ -97,21 +97,9 @@ public record DiskFacts(Path root) {
 
   /** The UUID of the file system on a block device. */
   Optional<String> fileSystemUuid(Device device) {
-    try (var links = Files.list(root.resolve("dev/disk/by-uuid"))) {
-      return links
-          .filter(link -> leadsTo(link, device))
-          .map(link -> String.valueOf(link.getFileName()))
-          .findFirst();
-    } catch (IOException e) {
-      return Optional.empty();
-    }
-  }
-
-  private boolean leadsTo(Path link, Device device) {
-    try {
-      return Target.of(link).equals(new Target.Block(device));
-    } catch (IOException e) {
-      return false;
-    }
+    return ProcFile.entries(root.resolve("dev/disk/by-uuid"), "*").stream()
+        .filter(link -> Exposure.blockDevice(link).equals(Optional.of(device)))
+        .map(link -> String.valueOf(link.getFileName()))
+        .findFirst();
   }
 }

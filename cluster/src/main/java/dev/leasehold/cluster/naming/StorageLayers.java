@@ -5,11 +5,11 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.fault.Topic;
+import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.linux.Target;
 import dev.leasehold.linux.Target.Device;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
@@ -21,7 +21,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /**
  * Looks below a device or a cluster file system for block devices that hosts cannot safely share:
@@ -203,12 +202,11 @@ public final class StorageLayers {
     lower.forEach(next -> descend(next, found));
   }
 
+  /** A partition has no directory of slaves, and NFS has no block device at all. */
   private List<Device> slavesOf(Device device) {
-    try (Stream<Path> slaves = Files.list(inSysfs(device).resolve("slaves"))) {
-      return slaves.flatMap(it -> numberIn(device, "slaves/" + it.getFileName()).stream()).toList();
-    } catch (IOException | UncheckedIOException e) {
-      return List.of(); // A partition has no such directory, and NFS has no block device at all.
-    }
+    return ProcFile.entries(inSysfs(device).resolve("slaves"), "*").stream()
+        .flatMap(it -> numberIn(device, "slaves/" + it.getFileName()).stream())
+        .toList();
   }
 
   private Optional<Device> numberIn(Device device, String directory) {

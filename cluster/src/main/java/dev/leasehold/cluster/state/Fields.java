@@ -17,6 +17,13 @@ import java.util.function.Function;
 public final class Fields {
   private final Map<String, List<String>> values = new LinkedHashMap<>();
 
+  /** Makes a value of the fields of a record, or of one of its items. */
+  @FunctionalInterface
+  public interface Decoder<T> {
+    /** Returns the value, or fails if a field is missing or wrong. */
+    T decode(Fields fields) throws DamagedRecordException;
+  }
+
   /**
    * Adds a value, as its {@code toString} gives it.
    *
@@ -62,6 +69,15 @@ public final class Fields {
           }
         });
     return List.copyOf(items.values());
+  }
+
+  /** Like {@link #items(String)}, and returns what a decoder makes of each item. */
+  public <T> List<T> items(String list, Decoder<T> decoder) throws DamagedRecordException {
+    List<T> decoded = new ArrayList<>();
+    for (Fields item : items(list)) {
+      decoded.add(decoder.decode(item));
+    }
+    return decoded;
   }
 
   /** All values of a key, in their order; none if the key is missing. */

@@ -3,6 +3,7 @@ package dev.leasehold.cluster.state;
 
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
+import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
 
 /**
@@ -22,6 +23,7 @@ import java.util.zip.CRC32C;
  * @param version changes when an older reader would misunderstand a record
  */
 public record RecordKind(String name, int version) {
+  private static final Pattern ESCAPE = Pattern.compile("(?s)\\\\(.?)");
   private static final String CHECKSUM = "crc32c=";
   private static final int CHECKSUM_LINE = CHECKSUM.length() + 9;
 
@@ -76,18 +78,8 @@ public record RecordKind(String name, int version) {
   }
 
   private static String unescaped(String value) {
-    if (value.indexOf('\\') < 0) {
-      return value;
-    }
-    StringBuilder text = new StringBuilder();
-    boolean isEscaped = false;
-    for (int i = 0; i < value.length(); i++) {
-      char next = value.charAt(i);
-      if (isEscaped || next != '\\') {
-        text.append(isEscaped && next == 'n' ? '\n' : next);
-      }
-      isEscaped = !isEscaped && next == '\\';
-    }
-    return text.toString();
+    return value.indexOf('\\') < 0
+        ? value
+        : ESCAPE.matcher(value).replaceAll(it -> it.group(1).equals("n") ? "\n" : "$1");
   }
 }

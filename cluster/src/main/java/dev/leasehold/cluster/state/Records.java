@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.state;
 
+import dev.leasehold.storage.Reason;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -44,8 +45,16 @@ public interface Records {
    * @throws IOException if the storage fails
    */
   default Optional<Fields> read(String name, RecordKind kind) throws IOException {
+    return read(name, kind, fields -> fields);
+  }
+
+  /** Like {@link #read(String, RecordKind)}, and returns what a decoder makes of the fields. */
+  default <T> Optional<T> read(String name, RecordKind kind, Fields.Decoder<T> decoder)
+      throws IOException {
     Optional<byte[]> bytes = read(name);
-    return bytes.isEmpty() ? Optional.empty() : Optional.of(kind.decode(bytes.get()));
+    return bytes.isEmpty()
+        ? Optional.empty()
+        : Optional.of(decoder.decode(kind.decode(bytes.get())));
   }
 
   /**
@@ -66,6 +75,15 @@ public interface Records {
    * @throws IOException if that has failed; the record may have been replaced anyway
    */
   void replace(String name, byte[] content) throws IOException;
+
+  /** Like {@link #replace}, with an error that names the record. */
+  default void save(String name, RecordKind kind, Fields fields) throws IOException {
+    try {
+      replace(name, kind.encode(fields));
+    } catch (IOException e) {
+      throw new IOException(describe(name) + " cannot be written: " + Reason.of(e), e);
+    }
+  }
 
   /**
    * Renames a record in one step, and so replaces the record that has the new name.

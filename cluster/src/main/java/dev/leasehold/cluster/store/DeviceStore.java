@@ -222,7 +222,7 @@ final class DeviceStore extends LeaseStore {
         device -> {
           DeviceLayout layout =
               DeviceLayout.of(
-                  Name.of(LeaseholdConfig.LOCKSPACE),
+                  StoreAddress.LOCKSPACE,
                   device.ioUnit(),
                   size() - DeviceRecords.BYTES - RecordCatalog.shareOf(size()));
           if (layout.slots() == 0) {

@@ -277,7 +277,7 @@ final class DirectoryStore extends LeaseStore {
 
   @Override
   public LeaseRemover remover(Duration timeout) {
-    LeaseRemoval removal = new LeaseRemoval(storage, Name.of(LeaseholdConfig.LOCKSPACE), timeout);
+    LeaseRemoval removal = new LeaseRemoval(storage, StoreAddress.LOCKSPACE, timeout);
     return new LeaseRemover() {
       @Override
       public int width() {

@@ -10,7 +10,6 @@ import dev.leasehold.ondisk.AreaImage;
 import dev.leasehold.ondisk.AreaImages;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LockspaceIdentity;
-import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.NewFile;
 import dev.leasehold.storage.Publication;
@@ -60,7 +59,7 @@ public record NewLockspace(HostSystem host, StoreAddress store) {
         new LockspaceIdentity(id, host.clock().wallTime().getEpochSecond());
     AreaImage image =
         AreaImages.lockspace(
-            Name.of(LeaseholdConfig.LOCKSPACE), geometry, ioTimeout, identity, hasLeaseholdFormat);
+            StoreAddress.LOCKSPACE, geometry, ioTimeout, identity, hasLeaseholdFormat);
     String path = store.lockspacePath();
     switch (host.storage().publish(path, file.apply(image), TIMEOUT)) {
       case Publication.Created created -> created.store().close();

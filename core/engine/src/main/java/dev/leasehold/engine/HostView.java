@@ -2,6 +2,7 @@
 package dev.leasehold.engine;
 
 import dev.leasehold.engine.outage.Respite;
+import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Name;
 
 /**
@@ -40,4 +41,10 @@ public record HostView(
     boolean declaredDead,
     boolean neverExpires,
     int fireTimeout,
-    Respite respite) {}
+    Respite respite) {
+
+  /** Returns the host's id and its generation. */
+  public Member member() {
+    return new Member(hostId, generation);
+  }
+}

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux;
 
-import java.io.IOException;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -72,30 +69,21 @@ public final class ConfiguredMounts {
   }
 
   private void readPools(Path root) {
-    try (DirectoryStream<Path> pools = Files.newDirectoryStream(root.resolve(POOLS), "*.xml")) {
-      for (Path pool : pools) {
-        Matcher point = MOUNTED_POOL.matcher(String.join("", ProcFile.linesOrEmpty(pool)));
-        if (point.find()) {
-          configured.putIfAbsent(plainPath(point.group(1)), "/" + POOLS + "/" + pool.getFileName());
-        }
+    for (Path pool : ProcFile.entries(root.resolve(POOLS), "*.xml")) {
+      Matcher point = MOUNTED_POOL.matcher(String.join("", ProcFile.linesOrEmpty(pool)));
+      if (point.find()) {
+        configured.putIfAbsent(plainPath(point.group(1)), "/" + POOLS + "/" + pool.getFileName());
       }
-    } catch (IOException e) {
-      // libvirt has no pools, or only root may read them.
     }
   }
 
   private void readUnits(Path root, String directory) {
-    try (DirectoryStream<Path> units =
-        Files.newDirectoryStream(root.resolve(directory), "*.mount")) {
-      for (Path unit : units) {
-        ProcFile.linesOrEmpty(unit).stream()
-            .filter(line -> line.startsWith(WHERE + "/"))
-            .map(line -> plainPath(line.substring(WHERE.length()).strip()))
-            .forEach(
-                point -> configured.putIfAbsent(point, "/" + directory + "/" + unit.getFileName()));
-      }
-    } catch (IOException e) {
-      // There is no systemd.
+    for (Path unit : ProcFile.entries(root.resolve(directory), "*.mount")) {
+      String source = "/" + directory + "/" + unit.getFileName();
+      ProcFile.linesOrEmpty(unit).stream()
+          .filter(line -> line.startsWith(WHERE + "/"))
+          .map(line -> plainPath(line.substring(WHERE.length()).strip()))
+          .forEach(point -> configured.putIfAbsent(point, source));
     }
   }
 

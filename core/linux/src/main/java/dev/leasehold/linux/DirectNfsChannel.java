@@ -2,6 +2,7 @@
 package dev.leasehold.linux;
 
 import dev.leasehold.linux.ffi.FileSystemCalls;
+import dev.leasehold.linux.ffi.ScopedFd;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -79,7 +80,7 @@ final class DirectNfsChannel implements SeekableByteChannel {
 
   @Override
   public long size() throws IOException {
-    return Files.size(OpenDirectory.handleOf(fd));
+    return Files.size(ScopedFd.handleOf(fd));
   }
 
   @Override

@@ -5,6 +5,7 @@ import dev.leasehold.linux.ffi.AccountCalls;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
+import dev.leasehold.linux.ffi.ScopedFd;
 import dev.leasehold.linux.ffi.Statx;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -118,7 +119,7 @@ public final class ImageProbe {
       return found;
     }
     try (Arena arena = Arena.ofConfined()) {
-      Path handle = OpenDirectory.handleOf(found);
+      Path handle = ScopedFd.handleOf(found);
       Target target = Target.of(handle);
       answered.run();
       int flags =
@@ -210,8 +211,8 @@ public final class ImageProbe {
     if (found < 0) {
       return false;
     }
-    try {
-      Path handle = OpenDirectory.handleOf(found);
+    try (ScopedFd file = new ScopedFd(found)) {
+      Path handle = file.handle();
       // A device is not opened, because that can have effects. The second try is made as the
       // file's owner, because a server that squashes root may refuse the first.
       return Files.isRegularFile(handle)
@@ -219,8 +220,6 @@ public final class ImageProbe {
               || FileCredentials.ofOwner(handle)
                   .map(it -> it.get(() -> hasLock(handle), false))
                   .orElse(false));
-    } finally {
-      FileSystemCalls.close(found);
     }
   }
 
@@ -230,10 +229,8 @@ public final class ImageProbe {
     if (fd < 0) {
       return false;
     }
-    try {
+    try (ScopedFd _ = new ScopedFd(fd)) {
       return FileSystemCalls.hasRangeLock(fd);
-    } finally {
-      FileSystemCalls.close(fd);
     }
   }
 }

@@ -14,7 +14,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -124,13 +123,7 @@ public record Mounts(Map<Integer, Mount> byId) {
     // virtual thread, because all requests share the carriers.
     FutureTask<List<String>> reading = new FutureTask<>(() -> read(table, max));
     CompletableFuture.runAsync(reading, task -> Threads.start("leasehold-mounts", task)).join();
-    if (reading.state() == Future.State.SUCCESS) {
-      return reading.resultNow();
-    }
-    if (reading.exceptionNow() instanceof IOException failure) {
-      throw failure;
-    }
-    throw new IllegalStateException(reading.exceptionNow());
+    return Threads.resultOf(reading);
   }
 
   private static List<String> read(Path table, long max) throws IOException {
@@ -232,6 +225,14 @@ public record Mounts(Map<Integer, Mount> byId) {
       }
     }
     return Optional.empty();
+  }
+
+  /** The mounts that contain any of these paths, each once. Names that are no paths are skipped. */
+  public Stream<Mount> aboveAny(List<String> paths) {
+    return paths.stream()
+        .filter(it -> it.startsWith("/"))
+        .flatMap(it -> above(it).stream())
+        .distinct();
   }
 
   /** Any mount of the file system with this device number. */

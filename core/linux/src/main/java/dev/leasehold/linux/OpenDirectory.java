@@ -5,6 +5,7 @@ import dev.leasehold.linux.ffi.AccountCalls;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
+import dev.leasehold.linux.ffi.ScopedFd;
 import dev.leasehold.linux.ffi.StatResult;
 import dev.leasehold.linux.ffi.Statx;
 import dev.leasehold.storage.StorageException;
@@ -32,7 +33,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -269,14 +269,12 @@ public final class OpenDirectory implements Closeable {
         (parent.mode() & STICKY) == 0
             ? parent.permissions()
             : parent.permissions() & ~(STICKY | OTHERS_WRITE);
-    int opened = openName(".", OpenFlags.READ_ONLY | OpenFlags.DIRECTORY, 0);
-    try {
+    try (ScopedFd opened =
+        new ScopedFd(openName(".", OpenFlags.READ_ONLY | OpenFlags.DIRECTORY, 0))) {
       // Only root may give a directory away, and not every file system has modes.
-      int _ = call(() -> FileSystemCalls.fchown(opened, -1, parent.gid()));
-      int _ = call(() -> FileSystemCalls.fchown(opened, parent.uid(), -1));
-      int _ = call(() -> FileSystemCalls.fchmod(opened, mode | OWNER_RWX));
-    } finally {
-      FileSystemCalls.close(opened);
+      int _ = call(() -> FileSystemCalls.fchown(opened.number(), -1, parent.gid()));
+      int _ = call(() -> FileSystemCalls.fchown(opened.number(), parent.uid(), -1));
+      int _ = call(() -> FileSystemCalls.fchmod(opened.number(), mode | OWNER_RWX));
     }
   }
 
@@ -381,11 +379,8 @@ public final class OpenDirectory implements Closeable {
    * @throws NotRegularFileException if the name is anything else
    */
   public FileChannel read(String name) throws IOException {
-    int opened = openRegular(name, OpenFlags.READ_ONLY);
-    try {
+    try (ScopedFd opened = new ScopedFd(openRegular(name, OpenFlags.READ_ONLY))) {
       return channelOf(opened, StandardOpenOption.READ);
-    } finally {
-      FileSystemCalls.close(opened);
     }
   }
 
@@ -429,7 +424,7 @@ public final class OpenDirectory implements Closeable {
     int flags = OpenFlags.NO_FOLLOW | OpenFlags.NON_BLOCKING | OpenFlags.NO_CTTY;
     int opened = openName(name, access | flags, 0);
     try {
-      if (!describe(handleOf(opened)).isRegularFile()) {
+      if (!describe(ScopedFd.handleOf(opened)).isRegularFile()) {
         throw new NotRegularFileException(path.resolve(name));
       }
       return opened;
@@ -444,9 +439,8 @@ public final class OpenDirectory implements Closeable {
    * file that is opened, and before it is opened.
    */
   public FileChannel readIf(String name, Predicate<DirectoryEntry> test) throws IOException {
-    int opened = openName(name, OpenFlags.PATH | OpenFlags.NO_FOLLOW, 0);
-    try {
-      DirectoryEntry file = describe(handleOf(opened));
+    try (ScopedFd opened = hold(name)) {
+      DirectoryEntry file = describe(opened.handle());
       if (!file.isRegularFile()) {
         throw new NotRegularFileException(path.resolve(name));
       }
@@ -454,8 +448,6 @@ public final class OpenDirectory implements Closeable {
         throw new FileSystemException(path.resolve(name) + "", null, "somebody has replaced it");
       }
       return channelOf(opened, StandardOpenOption.READ);
-    } finally {
-      FileSystemCalls.close(opened);
     }
   }
 
@@ -467,9 +459,8 @@ public final class OpenDirectory implements Closeable {
    *     directory's owner could rename one of root's files and so have it read
    */
   public FileChannel readAlsoAs(String name, int uid) throws IOException {
-    int opened = openName(name, OpenFlags.PATH | OpenFlags.NO_FOLLOW, 0);
-    try {
-      Path handle = handleOf(opened);
+    try (ScopedFd opened = hold(name)) {
+      Path handle = opened.handle();
       DirectoryEntry file = describe(handle);
       if (!file.isRegularFile() || file.uid() != uid || !belongsToAnotherUser(file)) {
         return read(name);
@@ -477,8 +468,6 @@ public final class OpenDirectory implements Closeable {
       Optional<FileCredentials> credentials =
           Optional.of(new FileCredentials(uid, file.gid(), List.of()));
       return with(credentials, () -> FileChannel.open(handle, StandardOpenOption.READ));
-    } finally {
-      FileSystemCalls.close(opened);
     }
   }
 
@@ -489,15 +478,12 @@ public final class OpenDirectory implements Closeable {
    */
   public void changeOwner(String name, int uid) throws IOException {
     int flags = OpenFlags.NO_FOLLOW | OpenFlags.NON_BLOCKING | OpenFlags.NO_CTTY;
-    int opened = openName(name, OpenFlags.READ_ONLY | flags, 0);
-    try {
-      DirectoryEntry file = describe(handleOf(opened));
+    try (ScopedFd opened = new ScopedFd(openName(name, OpenFlags.READ_ONLY | flags, 0))) {
+      DirectoryEntry file = describe(opened.handle());
       if (!file.isRegularFile() || file.uid() != self().uid() || file.links() != 1) {
         throw new FileSystemException(path.resolve(name) + "", null, "somebody has replaced it");
       }
-      checked(FileSystemCalls.fchown(opened, uid, -1), path.resolve(name));
-    } finally {
-      FileSystemCalls.close(opened);
+      checked(FileSystemCalls.fchown(opened.number(), uid, -1), path.resolve(name));
     }
   }
 
@@ -507,11 +493,8 @@ public final class OpenDirectory implements Closeable {
    * @param examination gets a path below {@code /proc/self/fd}, which is good until it returns
    */
   public <T> T examine(String name, Function<Path, T> examination) throws IOException {
-    int opened = openName(name, OpenFlags.PATH | OpenFlags.NO_FOLLOW, 0);
-    try {
-      return examination.apply(handleOf(opened));
-    } finally {
-      FileSystemCalls.close(opened);
+    try (ScopedFd opened = hold(name)) {
+      return examination.apply(opened.handle());
     }
   }
 
@@ -525,12 +508,9 @@ public final class OpenDirectory implements Closeable {
   /** Whether a name is a regular file that passes a test. */
   public boolean isFileMatching(String name, FilePredicate question)
       throws IOException, StorageException {
-    int opened = openName(name, OpenFlags.PATH | OpenFlags.NO_FOLLOW, 0);
-    try {
-      DirectoryEntry file = describe(handleOf(opened));
-      return file.isRegularFile() && question.holdsFor(handleOf(opened).toString(), file);
-    } finally {
-      FileSystemCalls.close(opened);
+    try (ScopedFd opened = hold(name)) {
+      DirectoryEntry file = describe(opened.handle());
+      return file.isRegularFile() && question.holdsFor(opened.handle().toString(), file);
     }
   }
 
@@ -541,11 +521,8 @@ public final class OpenDirectory implements Closeable {
    * @throws FileAlreadyExistsException if the name is taken, also by a link
    */
   public FileChannel create(String name, int permissions) throws IOException {
-    int opened = createName(name, OpenFlags.READ_WRITE, permissions);
-    try {
+    try (ScopedFd opened = new ScopedFd(createName(name, OpenFlags.READ_WRITE, permissions))) {
       return channelOf(opened, StandardOpenOption.WRITE);
-    } finally {
-      FileSystemCalls.close(opened);
     }
   }
 
@@ -572,8 +549,8 @@ public final class OpenDirectory implements Closeable {
    * Opens a channel for a descriptor. The JDK cannot adopt a descriptor, but the descriptor's entry
    * in {@code /proc} leads to the same file.
    */
-  private FileChannel channelOf(int opened, StandardOpenOption access) throws IOException {
-    Path handle = handleOf(opened);
+  private FileChannel channelOf(ScopedFd opened, StandardOpenOption access) throws IOException {
+    Path handle = opened.handle();
     return call(() -> FileChannel.open(handle, access));
   }
 
@@ -630,12 +607,7 @@ public final class OpenDirectory implements Closeable {
     if (isClosed) {
       throw new IllegalStateException(path + " was closed");
     }
-    return handleOf(fd);
-  }
-
-  /** The name that leads to the very file of a descriptor. */
-  static Path handleOf(int descriptor) {
-    return Path.of("/proc/self/fd", Integer.toString(descriptor));
+    return ScopedFd.handleOf(fd);
   }
 
   /** A path that leads to a name in the open directory, as with openat(2). */
@@ -644,6 +616,11 @@ public final class OpenDirectory implements Closeable {
       throw new FileSystemException(path + "", null, "\"" + name + "\" is no name of a file");
     }
     return handle() + "/" + name;
+  }
+
+  /** Refers to whatever has a name, without opening it or following a link. */
+  private ScopedFd hold(String name) throws IOException {
+    return new ScopedFd(openName(name, OpenFlags.PATH | OpenFlags.NO_FOLLOW, 0));
   }
 
   private int openName(String name, int flags, int mode) throws IOException {
@@ -680,13 +657,7 @@ public final class OpenDirectory implements Closeable {
     if (!wasAllowed) {
       throw new IOException("this process may not act as user " + credentials.get().uid());
     }
-    if (task.state() == Future.State.SUCCESS) {
-      return task.resultNow();
-    }
-    if (task.exceptionNow() instanceof IOException failure) {
-      throw failure;
-    }
-    throw new IllegalStateException(task.exceptionNow());
+    return Threads.resultOf(task);
   }
 
   /** Turns a negative errno into the exception, and the message, that the JDK has for it. */

@@ -5,6 +5,7 @@ import dev.leasehold.linux.ffi.AccountCalls;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
+import dev.leasehold.linux.ffi.ScopedFd;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
@@ -62,7 +63,7 @@ public final class PathWalk {
   /** A directory that is held open, and its name in the directory above. */
   private record Step(String name, int fd) {
     Path handle() {
-      return Path.of("/proc/self/fd/" + fd);
+      return ScopedFd.handleOf(fd);
     }
   }
 
@@ -147,16 +148,16 @@ public final class PathWalk {
   /** Takes the owner and the target from one descriptor, because the link may be swapped. */
   private static Path targetOfRootsLink(Path link) throws IOException {
     int flags = OpenFlags.PATH | OpenFlags.NO_FOLLOW | OpenFlags.CLOSE_ON_EXEC;
-    int fd = Errno.check(FileSystemCalls.open(link.toString(), flags, 0), "a link is gone");
-    try {
-      if (!isRootOrSelf((int) Files.getAttribute(Path.of("/proc/self/fd/" + fd), "unix:uid"))) {
+    try (ScopedFd fd =
+        new ScopedFd(
+            Errno.check(FileSystemCalls.open(link.toString(), flags, 0), "a link is gone"))) {
+      if (!isRootOrSelf((int) Files.getAttribute(fd.handle(), "unix:uid"))) {
         throw new IOException(link.getFileName() + " is a link that root has not made");
       }
       byte[] target = new byte[MAX_PATH_LENGTH];
-      int length = Errno.check(FileSystemCalls.readLink(fd, target), "a link was replaced");
+      int length =
+          Errno.check(FileSystemCalls.readLink(fd.number(), target), "a link was replaced");
       return Path.of(new String(target, 0, length, StandardCharsets.UTF_8));
-    } finally {
-      FileSystemCalls.close(fd);
     }
   }
 

@@ -3,6 +3,8 @@ package dev.leasehold.linux;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -219,17 +221,23 @@ public final class ProcFile {
     }
   }
 
-  /** The lines of a file in /proc. */
-  public static List<String> lines(Path file) throws IOException {
-    return lines(Files.readAllBytes(file));
+  /** The entries of a directory whose names match a glob; none if it cannot be listed. */
+  public static List<Path> entries(Path directory, String glob) {
+    List<Path> found = new ArrayList<>();
+    try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory, glob)) {
+      entries.forEach(found::add);
+    } catch (IOException | DirectoryIteratorException e) {
+      // The directory is missing, its process has exited, or this user may not list it.
+    }
+    return found;
   }
 
   /**
-   * Splits the bytes of a file in /proc into lines. Users choose names that appear there, so a line
-   * may contain a carriage return, which does not end it, or invalid UTF-8.
+   * The lines of a file in /proc. Users choose names that appear there, so a line may contain a
+   * carriage return, which does not end it, or invalid UTF-8.
    */
-  public static List<String> lines(byte[] text) {
-    return List.of(new String(text, StandardCharsets.UTF_8).split("\n", -1));
+  public static List<String> lines(Path file) throws IOException {
+    return List.of(new String(Files.readAllBytes(file), StandardCharsets.UTF_8).split("\n", -1));
   }
 
   /** The id of the current boot. */

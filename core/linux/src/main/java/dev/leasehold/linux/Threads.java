@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux;
 
+import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.function.Supplier;
 
 /** Starts threads for work that may hang in the kernel. They never keep the program from ending. */
@@ -26,6 +28,17 @@ public final class Threads {
   /** Like {@link #start}, for work that has a result. */
   public static <T> CompletableFuture<T> supply(String name, Supplier<T> work) {
     return CompletableFuture.supplyAsync(work, task -> start(name, task));
+  }
+
+  /** Returns the result of a task that has ended, or throws its IOException on this thread. */
+  static <T> T resultOf(Future<T> task) throws IOException {
+    if (task.state() == Future.State.SUCCESS) {
+      return task.resultNow();
+    }
+    if (task.exceptionNow() instanceof IOException failure) {
+      throw failure;
+    }
+    throw new IllegalStateException(task.exceptionNow());
   }
 
   /**

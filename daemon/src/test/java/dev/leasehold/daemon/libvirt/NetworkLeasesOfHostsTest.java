@@ -28,7 +28,17 @@ class NetworkLeasesOfHostsTest {
   }
 
   private static HostRecord record(boolean leasesNetworkDisks) {
-    HostFacts facts = new HostFacts("1", true, 0, List.of(), false, leasesNetworkDisks);
+    HostFacts facts =
+        new HostFacts(
+            "1",
+            true,
+            0,
+            List.of(),
+            false,
+            leasesNetworkDisks,
+            Optional.empty(),
+            List.of(),
+            Optional.empty());
     return new HostRecord(
         new Member(2, 7),
         Optional.empty(),

@@ -6,9 +6,8 @@ import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.libvirt.RunningGuest;
+import dev.leasehold.linux.ProcFile;
 import dev.leasehold.ondisk.SafeText;
-import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -35,9 +34,9 @@ public final class ConfinementCheck {
       return Optional.empty();
     }
     boolean hasAppArmor =
-        text(root, "sys/module/apparmor/parameters/enabled").equals("Y")
+        ProcFile.textOrEmpty(root.resolve("sys/module/apparmor/parameters/enabled")).equals("Y")
             && Files.exists(root.resolve("etc/apparmor.d/libvirt"));
-    if (!hasAppArmor && !text(root, "sys/fs/selinux/enforce").equals("1")) {
+    if (!hasAppArmor && !ProcFile.textOrEmpty(root.resolve("sys/fs/selinux/enforce")).equals("1")) {
       return warning(
           "guests are not confined, because neither AppArmor nor SELinux is enforcing",
           "switch one of them on");
@@ -50,7 +49,11 @@ public final class ConfinementCheck {
     }
     List<String> free =
         RunningGuest.allWriters(root.resolve("run/libvirt/qemu")).stream()
-            .filter(it -> isFree(text(root, "proc/%d/attr/current".formatted(it.pid()))))
+            .filter(
+                it ->
+                    isFree(
+                        ProcFile.textOrEmpty(
+                            root.resolve("proc/%d/attr/current".formatted(it.pid())))))
             .map(RunningGuest::name)
             .toList();
     return free.isEmpty()
@@ -76,14 +79,6 @@ public final class ConfinementCheck {
           || qemu.number("security_default_confined").equals(Optional.of(0L));
     } catch (ConfException e) {
       return false; // Only root may read the file. The labels of the guests still tell.
-    }
-  }
-
-  private static String text(Path root, String file) {
-    try {
-      return Files.readString(root.resolve(file), StandardCharsets.ISO_8859_1).strip();
-    } catch (IOException e) {
-      return "";
     }
   }
 

@@ -7,9 +7,9 @@ import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.fault.Topic;
+import dev.leasehold.linux.ProcFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -86,12 +86,8 @@ record LibvirtLocking(Path etc, Path root) {
     List<Path> directories = new ArrayList<>();
     directories.add(root.resolve("usr/lib64/libvirt"));
     directories.add(root.resolve("usr/lib/libvirt"));
-    try (DirectoryStream<Path> ofMachines =
-        Files.newDirectoryStream(root.resolve("usr/lib"), "*-linux-*")) {
-      ofMachines.forEach(directory -> directories.add(directory.resolve("libvirt")));
-    } catch (IOException e) {
-      // This host has no multiarch directories.
-    }
+    ProcFile.entries(root.resolve("usr/lib"), "*-linux-*")
+        .forEach(multiarch -> directories.add(multiarch.resolve("libvirt")));
     directories.removeIf(directory -> Files.notExists(directory.resolve(QEMU_DRIVER)));
     return directories;
   }

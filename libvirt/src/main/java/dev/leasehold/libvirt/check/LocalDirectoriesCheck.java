@@ -12,7 +12,6 @@ import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.Domain;
-import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.ondisk.ShellWord;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -95,9 +94,7 @@ public final class LocalDirectoriesCheck {
 
   private static Stream<String> images(HostEnvironment host) {
     Path definitions = host.file(ConfigFiles.LIBVIRT.resolve("qemu").toString());
-    return LibvirtFiles.names(definitions).stream()
-        .flatMap(guest -> Domain.read(definitions, guest).stream())
-        .flatMap(domain -> GuestDisks.images(domain).stream());
+    return Domain.allIn(definitions).flatMap(domain -> GuestDisks.images(domain).stream());
   }
 
   private static LocalDisks localDisks(HostEnvironment host, LeaseholdConfig config) {

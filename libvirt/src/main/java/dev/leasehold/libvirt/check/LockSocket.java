@@ -122,20 +122,20 @@ public final class LockSocket {
 
   /** Whether libvirt's configuration on this host says {@code lock_manager = "lockd"}. */
   public static boolean usesLockd() {
-    return manager().filter("lockd"::equals).isPresent();
+    return manager().equals("lockd");
   }
 
   /** Whether libvirt's configuration on this host says {@code lock_manager = "sanlock"}. */
   public static boolean usesSanlockPlugin() {
-    return manager().filter("sanlock"::equals).isPresent();
+    return manager().equals("sanlock");
   }
 
-  /** The lock_manager of qemu.conf; empty if the file is missing or cannot be read. */
-  private static Optional<String> manager() {
+  /** The lock_manager of qemu.conf; the empty string if it has none, or cannot be read. */
+  private static String manager() {
     try {
-      return ConfFile.read(QEMU).map(file -> file.text("lock_manager").orElse(""));
+      return ConfFile.readOrEmpty(QEMU).text("lock_manager").orElse("");
     } catch (ConfException e) {
-      return Optional.empty(); // "leasehold check" reports this
+      return ""; // "leasehold check" reports this
     }
   }
 }

@@ -35,8 +35,8 @@ public final class OutageCheck {
    * @param store the path of the store, which has Leasehold's format
    */
   public static List<CheckResult> of(HostEnvironment host, LeaseholdConfig config, String store) {
-    List<String> paths = Stream.concat(Stream.of(store), GuestDisks.ofThisHost().stream()).toList();
-    return of(host.root(), config.outages().failsOverFast(), paths, SystemProgram.REAL);
+    return of(
+        host.root(), config.outages().failsOverFast(), storeAndImages(store), SystemProgram.REAL);
   }
 
   static List<CheckResult> of(
@@ -59,8 +59,12 @@ public final class OutageCheck {
    * @param root the parent of {@code /proc} and {@code /sys}
    */
   public static boolean losesLocks(Path root, String store) {
-    List<String> paths = Stream.concat(Stream.of(store), GuestDisks.ofThisHost().stream()).toList();
-    return nfs(root, false, paths).anyMatch(OutageCheck::isLostLocksWarning);
+    return nfs(root, false, storeAndImages(store)).anyMatch(OutageCheck::isLostLocksWarning);
+  }
+
+  /** Returns the path of a store, and those of all images of this host's guests. */
+  static List<String> storeAndImages(String store) {
+    return Stream.concat(Stream.of(store), GuestDisks.ofThisHost().stream()).toList();
   }
 
   /** Whether a finding is the warning for {@link #losesLocks}. */
@@ -69,12 +73,9 @@ public final class OutageCheck {
   }
 
   private static Stream<CheckResult> nfs(Path root, boolean failsOverFast, List<String> paths) {
-    Mounts mounts = Mounts.below(root);
-    return paths.stream()
-        .filter(path -> path.startsWith("/"))
-        .flatMap(path -> mounts.above(path).stream())
+    return Mounts.below(root)
+        .aboveAny(paths)
         .filter(Mounts.Mount::isNfs)
-        .distinct()
         .flatMap(mount -> nfs(mount, root, failsOverFast).stream());
   }
 

@@ -4,7 +4,6 @@ package dev.leasehold.libvirt.check;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.naming.Sharing;
-import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.linux.Mounts;
 import java.nio.file.Path;
 import java.util.List;
@@ -30,17 +29,11 @@ public final class SymbolicLinkCheck {
     if (Mounts.below(root).byId().values().stream().allMatch(it -> warning(it).isEmpty())) {
       return List.of();
     }
-    return of(root, Stream.concat(Stream.of(store), GuestDisks.ofThisHost().stream()).toList());
+    return of(root, OutageCheck.storeAndImages(store));
   }
 
   static List<Problem> of(Path root, List<String> paths) {
-    Mounts mounts = Mounts.below(root);
-    return paths.stream()
-        .filter(path -> path.startsWith("/"))
-        .flatMap(path -> mounts.above(path).stream())
-        .distinct()
-        .flatMap(mount -> warning(mount).stream())
-        .toList();
+    return Mounts.below(root).aboveAny(paths).flatMap(mount -> warning(mount).stream()).toList();
   }
 
   private static Optional<Problem> warning(Mounts.Mount mount) {

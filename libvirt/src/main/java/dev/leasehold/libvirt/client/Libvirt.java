@@ -43,9 +43,6 @@ public interface Libvirt extends Capabilities {
    */
   Subscription subscribe(Listener listener);
 
-  /** Returns when libvirt has accepted a connection. */
-  void ping() throws LibvirtException;
-
   /** Returns the state of a guest, which need not exist. */
   DomainState state(UUID guest) throws LibvirtException;
 

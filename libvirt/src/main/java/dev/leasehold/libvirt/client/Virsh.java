@@ -6,7 +6,6 @@ import dev.leasehold.libvirt.domain.HostNeeds.Emulation;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -34,6 +33,9 @@ public final class Virsh implements Libvirt {
 
   private static final int MAX_OUTPUT_CHARS = 4 << 20;
   private static final String INPUT = "/dev/stdin";
+
+  /** Stands in a command for an option that is not given. */
+  private static final Object OMITTED = new Object();
 
   /** Only the end of the output counts, because it begins with the guest's name. */
   private static final Pattern STATE =
@@ -95,15 +97,10 @@ public final class Virsh implements Libvirt {
   // ---- questions ----
 
   @Override
-  public void ping() throws LibvirtException {
-    call("uri");
-  }
-
-  @Override
   public DomainState state(UUID guest) throws LibvirtException {
     Matcher found;
     try {
-      found = STATE.matcher(ask("", List.of("domstats", "--state", guest.toString())));
+      found = STATE.matcher(call("domstats", "--state", guest));
     } catch (LibvirtException e) {
       if (isUnknownGuest(e)) {
         return DomainState.UNKNOWN;
@@ -122,7 +119,7 @@ public final class Virsh implements Libvirt {
   @Override
   public boolean hasOtherCalled(String name, UUID guest) throws LibvirtException {
     try {
-      return !ask("", List.of("domuuid", "--domain=" + name)).contains(guest.toString());
+      return !call("domuuid", "--domain=" + name).contains(guest.toString());
     } catch (LibvirtException e) {
       if (isUnknownGuest(e)) {
         return false;
@@ -164,9 +161,7 @@ public final class Virsh implements Libvirt {
 
   private boolean lacksSpace(UUID guest) {
     try {
-      return ask("", List.of("domblkerror", guest.toString()))
-          .lines()
-          .anyMatch(line -> line.endsWith(": no space"));
+      return call("domblkerror", guest).lines().anyMatch(line -> line.endsWith(": no space"));
     } catch (LibvirtException e) {
       return false; // This call needs QEMU's monitor, which hangs when the storage does.
     }
@@ -174,12 +169,12 @@ public final class Virsh implements Libvirt {
 
   @Override
   public String persistentXml(UUID guest) throws LibvirtException {
-    return ask("", List.of("dumpxml", "--security-info", "--inactive", guest.toString()));
+    return call("dumpxml", "--security-info", "--inactive", guest);
   }
 
   @Override
   public String migratableXml(UUID guest) throws LibvirtException {
-    return ask("", List.of("dumpxml", "--security-info", "--migratable", guest.toString()));
+    return call("dumpxml", "--security-info", "--migratable", guest);
   }
 
   @Override
@@ -234,7 +229,7 @@ public final class Virsh implements Libvirt {
 
   /** Returns a text that names the versions of libvirt and QEMU. */
   public String versions() throws LibvirtException {
-    return ask("", List.of("version", "--daemon"));
+    return call("version", "--daemon");
   }
 
   /**
@@ -247,9 +242,9 @@ public final class Virsh implements Libvirt {
     // libvirt deletes the state of a TPM with its guest, and before 8.9 it has no option against
     // that.
     String withoutTpm = hardware.replaceAll("<tpm[ >].*?</tpm>", "");
-    return ask(
+    return feed(
         withoutTpm.replaceFirst(">", "><name>" + name + "</name>"),
-        List.of("define %s; dumpxml %s; undefine %2$s --keep-nvram".formatted(INPUT, name)));
+        "define %s; dumpxml %s; undefine %2$s --keep-nvram".formatted(INPUT, name));
   }
 
   private static List<String> about(String verb, String emulatorOption, Emulation guest) {
@@ -265,13 +260,16 @@ public final class Virsh implements Libvirt {
 
   @Override
   public Set<String> secrets() throws LibvirtException {
-    Set<String> names = new HashSet<>();
-    for (String line : ask("", List.of("secret-list")).lines().toList()) {
-      List<String> uuidTypeUsage = List.of(line.strip().split(" +", 3));
-      names.add(uuidTypeUsage.getFirst());
-      names.add(uuidTypeUsage.getLast());
-    }
-    return names;
+    return secretList().stream().flatMap(List::stream).collect(Collectors.toSet());
+  }
+
+  /** Returns the UUID and the usage of each secret. */
+  private List<List<String>> secretList() throws LibvirtException {
+    return call("secret-list")
+        .lines()
+        .map(line -> List.of(line.strip().split(" +", 3)))
+        .map(uuidTypeUsage -> List.of(uuidTypeUsage.getFirst(), uuidTypeUsage.getLast()))
+        .toList();
   }
 
   /**
@@ -281,10 +279,9 @@ public final class Virsh implements Libvirt {
    * @throws LibvirtException also if the secret is private
    */
   public Optional<String> secretValue(String name) throws LibvirtException {
-    for (String line : ask("", List.of("secret-list")).lines().toList()) {
-      List<String> uuidTypeUsage = List.of(line.strip().split(" +", 3));
-      if (uuidTypeUsage.getFirst().equals(name) || uuidTypeUsage.getLast().equals(name)) {
-        return Optional.of(ask("", List.of("secret-get-value", uuidTypeUsage.getFirst())).strip());
+    for (List<String> secret : secretList()) {
+      if (secret.contains(name)) {
+        return Optional.of(call("secret-get-value", secret.getFirst()).strip());
       }
     }
     return Optional.empty();
@@ -292,84 +289,50 @@ public final class Virsh implements Libvirt {
 
   @Override
   public Set<String> activePools() throws LibvirtException {
-    return ask("", List.of("pool-list", "--name"))
-        .lines()
-        .map(String::strip)
-        .collect(Collectors.toSet());
+    return call("pool-list", "--name").lines().map(String::strip).collect(Collectors.toSet());
   }
 
   /** Whether a guest has memory that was saved with {@code virsh managedsave}. */
   public boolean hasSavedMemory(UUID guest) throws LibvirtException {
-    return ask("", List.of("list", "--all", "--with-managed-save", "--uuid"))
-        .contains(guest.toString());
-  }
-
-  /** Returns the names of the active networks. */
-  public Set<String> activeNetworks() throws LibvirtException {
-    return ask("", List.of("net-list", "--name"))
-        .lines()
-        .map(String::strip)
-        .collect(Collectors.toSet());
-  }
-
-  /**
-   * Whether libvirt knows a network interface of its host, such as a bridge. A libvirt without its
-   * driver for interfaces knows none.
-   */
-  public boolean knowsInterface(String name) throws LibvirtException {
-    try {
-      call("iface-mac", "--interface=" + name);
-      return true;
-    } catch (LibvirtException e) {
-      if (e.isRefusal()) {
-        return false;
-      }
-      throw e;
-    }
+    return call("list", "--all", "--with-managed-save", "--uuid").contains(guest.toString());
   }
 
   // ---- changes ----
 
   @Override
   public void define(String xml) throws LibvirtException {
-    String _ = ask(xml, List.of("define", INPUT));
+    feed(xml, "define", INPUT);
   }
 
   @Override
   public void undefine(UUID guest, boolean hasTpm) throws LibvirtException {
-    String _ =
-        ask(
-            "",
-            withFlag(
-                hasTpm,
-                "--keep-tpm",
-                "undefine",
-                guest.toString(),
-                "--keep-nvram",
-                "--managed-save",
-                "--snapshots-metadata",
-                "--checkpoints-metadata"));
+    call(
+        "undefine",
+        guest,
+        "--keep-nvram",
+        "--managed-save",
+        "--snapshots-metadata",
+        "--checkpoints-metadata",
+        hasTpm ? "--keep-tpm" : OMITTED);
   }
 
   @Override
   public List<String> checkpoints(UUID guest) throws LibvirtException {
-    String names = ask("", List.of("checkpoint-list", guest.toString(), "--topological", "--name"));
     List<String> all = new ArrayList<>();
-    for (String name : names.lines().filter(it -> !it.isEmpty()).toList()) {
-      String option = "--checkpointname=" + name;
-      all.add(ask("", List.of("checkpoint-dumpxml", guest.toString(), "--no-domain", option)));
+    for (String name : names("checkpoint-list", guest)) {
+      all.add(call("checkpoint-dumpxml", guest, "--no-domain", "--checkpointname=" + name));
     }
     return all;
   }
 
   @Override
   public void redefineCheckpoint(UUID guest, String xml) throws LibvirtException {
-    String _ = ask(xml, List.of("checkpoint-create", guest.toString(), INPUT, "--redefine"));
+    feed(xml, "checkpoint-create", guest, INPUT, "--redefine");
   }
 
   @Override
   public void forgetCheckpoint(UUID guest, String name) throws LibvirtException {
-    call("checkpoint-delete", guest.toString(), "--metadata", "--checkpointname=" + name);
+    call("checkpoint-delete", guest, "--metadata", "--checkpointname=" + name);
   }
 
   @Override
@@ -379,12 +342,12 @@ public final class Virsh implements Libvirt {
 
   @Override
   public void removeBitmaps(UUID guest, List<Bitmap> bitmaps) throws LibvirtException {
-    String _ = askQemu(guest, Bitmap.removalOf(bitmaps));
+    askQemu(guest, Bitmap.removalOf(bitmaps));
   }
 
   private String askQemu(UUID guest, String command) throws LibvirtException {
     // Without --pretty the answer would be one line, which may be too long.
-    String answer = ask("", List.of("qemu-monitor-command", guest.toString(), "--pretty", command));
+    String answer = call("qemu-monitor-command", guest, "--pretty", command);
     if (!answer.contains("\"return\":")) {
       throw LibvirtException.refused("QEMU answers " + answer.replaceAll("[\\s\\p{Cc}]+", " "));
     }
@@ -393,21 +356,22 @@ public final class Virsh implements Libvirt {
 
   @Override
   public void setAutostart(UUID guest, boolean isEnabled) throws LibvirtException {
-    String _ = ask("", withFlag(!isEnabled, "--disable", "autostart", guest.toString()));
+    call("autostart", guest, isEnabled ? OMITTED : "--disable");
   }
 
   @Override
   public void redefineSnapshot(UUID guest, String xml, boolean isCurrent) throws LibvirtException {
-    String _ =
-        ask(
-            xml,
-            withFlag(
-                isCurrent, "--current", "snapshot-create", guest.toString(), INPUT, "--redefine"));
+    feed(xml, "snapshot-create", guest, INPUT, "--redefine", isCurrent ? "--current" : OMITTED);
   }
 
   @Override
   public List<String> snapshotNames(UUID guest) throws LibvirtException {
-    return ask("", List.of("snapshot-list", guest.toString(), "--topological", "--name"))
+    return names("snapshot-list", guest);
+  }
+
+  /** Lists a guest's snapshots or checkpoints, each one after its parent. */
+  private List<String> names(String verb, UUID guest) throws LibvirtException {
+    return call(verb, guest, "--topological", "--name")
         .lines()
         .filter(it -> !it.isEmpty())
         .toList();
@@ -415,7 +379,7 @@ public final class Virsh implements Libvirt {
 
   @Override
   public void forgetSnapshot(UUID guest, String name) throws LibvirtException {
-    call("snapshot-delete", guest.toString(), "--metadata", "--snapshotname=" + name);
+    call("snapshot-delete", guest, "--metadata", "--snapshotname=" + name);
   }
 
   @Override
@@ -432,54 +396,54 @@ public final class Virsh implements Libvirt {
 
   @Override
   public void create(String xml, BooleanSupplier isGivenUp) throws LibvirtException {
-    run(List.of("create", INPUT), xml, new Output(), START, isGivenUp);
+    run(words("create", INPUT), xml, new Output(), START, isGivenUp);
   }
 
   @Override
   public void start(UUID guest, boolean discardsMemory, BooleanSupplier isGivenUp)
       throws LibvirtException {
-    List<String> command = withFlag(discardsMemory, "--force-boot", "start", guest.toString());
+    List<String> command = words("start", guest, discardsMemory ? "--force-boot" : OMITTED);
     run(command, "", new Output(), START, isGivenUp);
   }
 
   @Override
   public String savedXml(UUID guest) throws LibvirtException {
-    return ask("", List.of("managedsave-dumpxml", "--security-info", guest.toString()));
+    return call("managedsave-dumpxml", "--security-info", guest);
   }
 
   @Override
   public void restore(Path memory, String xml, BooleanSupplier isGivenUp) throws LibvirtException {
-    run(List.of("restore", memory.toString(), "--xml", INPUT), xml, new Output(), START, isGivenUp);
+    run(words("restore", memory, "--xml", INPUT), xml, new Output(), START, isGivenUp);
   }
 
   @Override
   public void discardMemory(UUID guest) throws LibvirtException {
-    call("managedsave-remove", guest.toString());
+    call("managedsave-remove", guest);
   }
 
   @Override
   public void suspend(UUID guest) throws LibvirtException {
-    call("suspend", guest.toString());
+    call("suspend", guest);
   }
 
   @Override
   public void resume(UUID guest) throws LibvirtException {
-    call("resume", guest.toString());
+    call("resume", guest);
   }
 
   @Override
   public void shutdown(UUID guest) throws LibvirtException {
-    call("shutdown", guest.toString());
+    call("shutdown", guest);
   }
 
   @Override
   public void destroy(UUID guest) throws LibvirtException {
-    call("destroy", guest.toString());
+    call("destroy", guest);
   }
 
   @Override
   public void abortJob(UUID guest) throws LibvirtException {
-    call("domjobabort", guest.toString());
+    call("domjobabort", guest);
   }
 
   @Override
@@ -491,7 +455,7 @@ public final class Virsh implements Libvirt {
       List<String> options)
       throws LibvirtException {
     List<String> command = new ArrayList<>(List.of("migrate", "--live", "--verbose"));
-    command.addAll(List.of("--domain", guest.toString(), "--desturi", destination));
+    command.addAll(words("--domain", guest, "--desturi", destination));
     command.addAll(List.of("--xml", runningXml.toString()));
     persistentXml.ifPresent(
         _ -> command.addAll(List.of("--persistent", "--persistent-xml", INPUT)));
@@ -519,18 +483,20 @@ public final class Virsh implements Libvirt {
     };
   }
 
-  private static List<String> withFlag(boolean isSet, String flag, String... command) {
-    List<String> all = new ArrayList<>(List.of(command));
-    if (isSet) {
-      all.add(flag);
-    }
-    return all;
-  }
-
   // ---- the processes ----
 
-  private void call(String... command) throws LibvirtException {
-    String _ = ask("", List.of(command));
+  /** Runs a command, and returns its output. */
+  private String call(Object... command) throws LibvirtException {
+    return feed("", command);
+  }
+
+  /** Like {@link #call}, for a command that reads a text from {@link #INPUT}. */
+  private String feed(String input, Object... command) throws LibvirtException {
+    return ask(input, words(command));
+  }
+
+  private static List<String> words(Object... command) {
+    return Stream.of(command).filter(word -> !word.equals(OMITTED)).map(Object::toString).toList();
   }
 
   private String ask(String input, List<String> command) throws LibvirtException {

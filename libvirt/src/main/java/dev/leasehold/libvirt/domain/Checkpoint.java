@@ -46,7 +46,7 @@ public record Checkpoint(String name, Map<String, String> bitmaps) {
             root -> {
               Map<String, String> bitmaps = new TreeMap<>();
               root.all("disks", "disk")
-                  .filter(it -> it.attribute("checkpoint").equals("bitmap"))
+                  .filter(it -> it.is("checkpoint", "bitmap"))
                   .forEach(it -> bitmaps.put(it.attribute("name"), it.attribute("bitmap")));
               return new Checkpoint(root.textOf("name"), bitmaps);
             });

@@ -32,6 +32,11 @@ record DiskSources(Path pools) {
    */
   private static final String VHOST_TARGETS = "/sys/kernel/config/target/vhost/";
 
+  /** Returns the sources that look volumes up in the pools beside a directory of guests. */
+  static DiskSources beside(Path guests) {
+    return new DiskSources(guests.resolveSibling("storage"));
+  }
+
   /**
    * The disk that an element describes; empty if its top image has neither a path nor a name on the
    * network.
@@ -66,10 +71,7 @@ record DiskSources(Path pools) {
     String name = source.attribute("name");
     List<XmlElement> hosts = source.all("host").toList();
     return switch (protocol) {
-      case "rbd" ->
-          Optional.of(
-              NetworkDisks.rbd(
-                  name, source.first("snapshot").map(it -> it.attribute("name")).orElse("")));
+      case "rbd" -> Optional.of(NetworkDisks.rbd(name, source.attributeOf("snapshot", "name")));
       case "vhost" ->
           Optional.empty(); // vhost-scsi is no network disk: this host's kernel serves it.
       case "iscsi" -> Optional.of(NetworkDisks.iscsi(name));
@@ -112,7 +114,7 @@ record DiskSources(Path pools) {
 
   /** Whether QEMU itself logs in to the iSCSI target of a volume. */
   private static boolean isDirect(XmlElement source) {
-    return source.attribute("mode").equals("direct");
+    return source.is("mode", "direct");
   }
 
   /**
@@ -139,7 +141,7 @@ record DiskSources(Path pools) {
 
   /** The path of the {@code <source>} directly inside an element, if it has a path. */
   Optional<String> path(XmlElement image) {
-    if (image.attribute("type").equals("vhostvdpa")) {
+    if (image.is("type", "vhostvdpa")) {
       // The disk's character device leads to storage that only the driver knows.
       return Optional.empty();
     }
@@ -158,7 +160,7 @@ record DiskSources(Path pools) {
   static Optional<String> server(XmlElement image) {
     return image
         .first("source")
-        .filter(_ -> image.attribute("type").equals("network"))
+        .filter(_ -> image.is("type", "network"))
         .map(
             source ->
                 source.attribute("protocol")
@@ -184,11 +186,6 @@ record DiskSources(Path pools) {
         .filter(source -> !source.attribute("volume").isEmpty() && !isDirect(source))
         .filter(_ -> name(disk).isEmpty())
         .map(source -> source.attribute("pool") + "/" + source.attribute("volume"));
-  }
-
-  /** Whether a disk is a volume of a pool that this host has. */
-  boolean hasPool(XmlElement disk) {
-    return poolOf(disk).isPresent();
   }
 
   /** The definition of the pool of a disk that is a volume. */

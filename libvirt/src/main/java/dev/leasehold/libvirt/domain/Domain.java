@@ -103,6 +103,11 @@ public record Domain(
     return LibvirtFiles.read(guests, name).flatMap(xml -> parse(xml, guests));
   }
 
+  /** Reads the definitions in one of libvirt's directories, each when the stream reaches it. */
+  public static Stream<Domain> allIn(Path guests) {
+    return LibvirtFiles.names(guests).stream().flatMap(name -> read(guests, name).stream());
+  }
+
   /**
    * Parses a {@code <domain>}, or a status file that contains one.
    *
@@ -112,7 +117,7 @@ public record Domain(
   public static Optional<Domain> parse(String xml, Path guests) {
     return XmlElement.parse(xml)
         .flatMap(root -> root.name().equals("domain") ? Optional.of(root) : root.first("domain"))
-        .flatMap(domain -> of(domain, new DiskSources(LibvirtFiles.poolsBeside(guests))));
+        .flatMap(domain -> of(domain, DiskSources.beside(guests)));
   }
 
   static Optional<Domain> of(XmlElement domain, DiskSources sources) {
@@ -170,7 +175,7 @@ public record Domain(
   }
 
   private static LeaseElement lease(XmlElement lease) {
-    String file = lease.first("target").map(target -> target.attribute("path")).orElse("");
+    String file = lease.attributeOf("target", "path");
     return new LeaseElement(file, lease.textOf("lockspace"), lease.textOf("key"));
   }
 
@@ -185,19 +190,13 @@ public record Domain(
   private static Optional<Path> tpmState(XmlElement domain) {
     return emulatedTpms(domain)
         .filter(backend -> !backend.has("source"))
-        .map(
-            it ->
-                it.attribute("version").equals("1.2")
-                    ? "tpm1.2/tpm-00.permall"
-                    : "tpm2/tpm2-00.permall")
+        .map(it -> it.is("version", "1.2") ? "tpm1.2/tpm-00.permall" : "tpm2/tpm2-00.permall")
         .map(TPM_STATES.resolve(UUID.fromString(domain.textOf("uuid").strip()).toString())::resolve)
         .findFirst();
   }
 
-  private static Stream<XmlElement> emulatedTpms(XmlElement domain) {
-    return domain
-        .all("devices", "tpm", "backend")
-        .filter(it -> it.attribute("type").equals("emulator"));
+  static Stream<XmlElement> emulatedTpms(XmlElement domain) {
+    return domain.all("devices", "tpm", "backend").filter(it -> it.is("type", "emulator"));
   }
 
   private static List<String> directories(XmlElement domain, DiskSources sources) {
@@ -239,7 +238,7 @@ public record Domain(
   private static Optional<String> ownUser(XmlElement domain) {
     return domain
         .all("seclabel")
-        .filter(it -> it.attribute("model").equals("dac") && it.attribute("type").equals("static"))
+        .filter(it -> it.is("model", "dac") && it.is("type", "static"))
         .map(it -> it.textOf("label").strip().split(":", -1)[0])
         .findFirst();
   }
@@ -256,7 +255,7 @@ public record Domain(
               || domain
                   .all("devices", "interface")
                   .flatMap(XmlElement::withDescendants)
-                  .anyMatch(part -> part.attribute("type").equals("hostdev"));
+                  .anyMatch(part -> part.is("type", "hostdev"));
       case HOST_TPM -> domain.all("devices", "tpm").count() > emulatedTpms(domain).count();
       case EXTERNAL_VIRTIOFS ->
           domain
@@ -264,8 +263,7 @@ public record Domain(
               .anyMatch(it -> !it.attribute("socket").isEmpty());
       case ONE_SHOT -> endsAtReboot(domain) && domain.has("os", "kernel");
       case TRANSIENT_DISK -> domain.has("devices", "disk", "transient");
-      case PEER_MEMORY ->
-          domain.all("devices", "shmem").anyMatch(it -> !it.attribute("role").equals("master"));
+      case PEER_MEMORY -> domain.all("devices", "shmem").anyMatch(it -> !it.is("role", "master"));
       case REQUIRED_MEDIUM ->
           domain
               .all("devices", "disk")
@@ -276,8 +274,8 @@ public record Domain(
       case CONNECTED_AGENT ->
           domain
               .all("devices", "channel", "target")
-              .filter(it -> it.attribute("name").equals("org.qemu.guest_agent.0"))
-              .anyMatch(it -> it.attribute("state").equals("connected"));
+              .filter(it -> it.is("name", "org.qemu.guest_agent.0"))
+              .anyMatch(it -> it.is("state", "connected"));
       case MIRROR -> domain.has("devices", "disk", "mirror");
     };
   }

@@ -18,14 +18,14 @@ public record DomainCapabilities(long maxVcpus, List<String> displays, List<Stri
         .map(
             root ->
                 new DomainCapabilities(
-                    root.first("vcpu").map(it -> HostNeeds.number(it.attribute("max"))).orElse(0L),
+                    HostNeeds.number(root.attributeOf("vcpu", "max")),
                     values(root, "graphics", "type"),
                     values(root, "video", "modelType")));
   }
 
   private static List<String> values(XmlElement root, String device, String list) {
     return root.all("devices", device, "enum")
-        .filter(values -> values.attribute("name").equals(list))
+        .filter(values -> values.is("name", list))
         .flatMap(values -> values.all("value"))
         .map(XmlElement::text)
         .toList();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.domain;
 
+import dev.leasehold.linux.ProcFile;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -100,7 +101,7 @@ public record DomainStatus(
 
   /** Like {@link #read}, but parses the given text of a status file. */
   public static Optional<DomainStatus> parse(String xml, Path directory) {
-    DiskSources sources = new DiskSources(LibvirtFiles.poolsBeside(directory));
+    DiskSources sources = DiskSources.beside(directory);
     try {
       return XmlElement.parse(xml)
           .filter(root -> root.name().equals("domstatus") && !root.attribute("state").isEmpty())
@@ -172,10 +173,8 @@ public record DomainStatus(
             .flatMap(
                 job ->
                     Stream.of(
-                            job.all("store"),
-                            job.all("chains", "disk"),
-                            job.all("chains", "mirror"))
-                        .flatMap(images -> images));
+                        job.all("store"), job.all("chains", "disk"), job.all("chains", "mirror")))
+            .flatMap(images -> images);
     return Stream.concat(committed, others)
         .flatMap(image -> sources.disk(image, DomainDisk.Access.EXCLUSIVE).stream())
         .toList();
@@ -216,8 +215,7 @@ public record DomainStatus(
 
   /** Whether a process is the QEMU that libvirt has started for a guest. */
   public static boolean isQemuOf(UUID guest, int pid) {
-    try (InputStream in =
-        Files.newInputStream(Path.of("/proc", Integer.toString(pid), "cmdline"))) {
+    try (InputStream in = Files.newInputStream(ProcFile.of(pid).resolve("cmdline"))) {
       byte[] command = in.readNBytes(MAX_COMMAND_LINE);
       return new String(command, StandardCharsets.ISO_8859_1).contains(guest.toString());
     } catch (IOException e) {

@@ -25,8 +25,6 @@ public record HostNeeds(
   private static final Set<String> CHARACTER_DEVICES =
       Set.of("serial", "parallel", "console", "channel");
 
-  private static final Set<String> CPU_MODEL = Set.of("model", "vendor", "feature");
-
   /** The kinds of things that a host has or lacks. */
   public enum Kind {
     /** An active network of libvirt. */
@@ -87,18 +85,16 @@ public record HostNeeds(
   }
 
   private static String hardware(XmlElement domain) {
-    Set<String> own =
-        Set.of("name", "uuid", "title", "description", "metadata", "genid", "sysinfo");
     return domain
-        .without(it -> own.contains(it.name()))
-        .changing("os", os -> os.without(it -> Set.of("smbios", "nvram").contains(it.name())))
+        .without("name", "uuid", "title", "description", "metadata", "genid", "sysinfo")
+        .changing("os", os -> os.without("smbios", "nvram"))
         .changing(
             "devices",
             devices ->
                 devices
-                    .without(it -> it.name().equals("disk"))
+                    .without("disk")
                     .changing("tpm", HostNeeds::withoutStatePath)
-                    .changing("interface", card -> card.without(it -> it.name().equals("mac"))))
+                    .changing("interface", card -> card.without("mac")))
         .toXml()
         .intern();
   }
@@ -109,11 +105,7 @@ public record HostNeeds(
    */
   private static XmlElement withoutStatePath(XmlElement tpm) {
     return tpm.changing(
-        "backend",
-        backend ->
-            backend.attribute("type").equals("emulator")
-                ? backend.without(it -> it.name().equals("source"))
-                : backend);
+        "backend", backend -> backend.is("type", "emulator") ? backend.without("source") : backend);
   }
 
   private static List<Need> needs(XmlElement domain) {
@@ -122,23 +114,13 @@ public record HostNeeds(
             domain.all("devices", "interface").flatMap(HostNeeds::ofInterface),
             each(Kind.SECRET, parts.stream().map(HostNeeds::secret)),
             each(Kind.POOL, named(parts, "source").map(source -> source.attribute("pool"))),
-            each(
-                Kind.PROGRAM,
-                domain
-                    .all("devices", "tpm", "backend")
-                    .filter(backend -> backend.attribute("type").equals("emulator"))
-                    .map(_ -> "swtpm")),
+            each(Kind.PROGRAM, Domain.emulatedTpms(domain).map(_ -> "swtpm")),
             each(Kind.PORT, domain.all("devices", "graphics").flatMap(HostNeeds::fixedPorts)),
             highest(
                 Kind.PROCESSOR,
-                Stream.concat(
-                    domain.all("vcpu"),
-                    domain.all("cputune").flatMap(it -> it.children().stream())),
+                Stream.concat(domain.all("vcpu"), domain.childrenOf("cputune")),
                 "cpuset"),
-            highest(
-                Kind.NUMA_NODE,
-                domain.all("numatune").flatMap(it -> it.children().stream()),
-                "nodeset"),
+            highest(Kind.NUMA_NODE, domain.childrenOf("numatune"), "nodeset"),
             each(Kind.FILE, files(domain, parts).filter(path -> path.startsWith("/"))),
             each(Kind.DIRECTORY, directories(domain)))
         .flatMap(needs -> needs)
@@ -169,7 +151,7 @@ public record HostNeeds(
                   Kind.INTERFACE,
                   device
                       .all("target")
-                      .filter(target -> target.attribute("managed").equals("no"))
+                      .filter(target -> target.is("managed", "no"))
                       .map(target -> target.attribute("dev")));
           default ->
               each(Kind.PROGRAM, attributes(device, "backend", "type").filter("passt"::equals));
@@ -219,17 +201,14 @@ public record HostNeeds(
             named(parts, "binary").map(binary -> binary.attribute("path")),
             domain.all("devices", "rng", "backend").map(XmlElement::text),
             characterDevices(domain)
-                .filter(device -> device.attribute("type").equals("dev"))
+                .filter(device -> device.is("type", "dev"))
                 .flatMap(device -> attributes(device, "source", "path")))
         .flatMap(paths -> paths)
         .map(String::strip);
   }
 
   private static Stream<XmlElement> characterDevices(XmlElement domain) {
-    return domain
-        .all("devices")
-        .flatMap(devices -> devices.children().stream())
-        .filter(device -> CHARACTER_DEVICES.contains(device.name()));
+    return domain.childrenOf("devices").filter(device -> CHARACTER_DEVICES.contains(device.name()));
   }
 
   private static Stream<String> directories(XmlElement domain) {
@@ -256,10 +235,10 @@ public record HostNeeds(
         os.map(type -> type.attribute("arch")).orElse("").intern(),
         os.map(type -> type.attribute("machine")).orElse("").intern(),
         number(domain.textOf("vcpu")),
-        cpu.map(it -> it.without(part -> !CPU_MODEL.contains(part.name())).toXml())
+        cpu.map(it -> it.without(part -> !DomainXml.CPU_MODEL.contains(part.name())).toXml())
             .orElse("")
             .intern(),
-        cpu.filter(it -> !it.attribute("check").equals("none")).isPresent(),
+        cpu.filter(it -> !it.is("check", "none")).isPresent(),
         domain.all("devices", "graphics").map(it -> it.attribute("type").intern()).toList(),
         domain.all("devices", "video", "model").map(it -> it.attribute("type").intern()).toList());
   }
@@ -268,7 +247,7 @@ public record HostNeeds(
   private static Optional<Long> hugePageKiB(XmlElement domain) {
     return domain
         .first("memoryBacking", "hugepages")
-        .map(pages -> pages.first("page").map(page -> number(page.attribute("size"))).orElse(0L));
+        .map(pages -> number(pages.attributeOf("page", "size")));
   }
 
   /** Parses a number, and returns 0 for a text that is no number. */

@@ -207,8 +207,7 @@ public final class LibvirtFiles {
     return read(networks, name)
         .flatMap(XmlElement::parse)
         .map(root -> root.first("network").orElse(root))
-        .filter(
-            network -> network.all("forward").anyMatch(it -> it.attribute("mode").equals("bridge")))
+        .filter(network -> network.all("forward").anyMatch(it -> it.is("mode", "bridge")))
         .flatMap(network -> network.first("bridge"))
         .map(bridge -> bridge.attribute("name"));
   }
@@ -233,10 +232,5 @@ public final class LibvirtFiles {
   /** When a file or a subdirectory with any name was changed; empty if it is missing. */
   public static Optional<Instant> changed(Path directory, String file) {
     return inDirectoryOf(directory, file, OpenDirectory::find).map(DirectoryEntry::modified);
-  }
-
-  /** The directory of storage pools that belongs to a directory of guests. */
-  static Path poolsBeside(Path guests) {
-    return guests.resolveSibling("storage");
   }
 }

@@ -35,7 +35,7 @@ public record RbdDisk(String guest, String image, Client client) {
    * in a directory.
    */
   public static List<RbdDisk> allIn(Path guests) {
-    DiskSources sources = new DiskSources(LibvirtFiles.poolsBeside(guests));
+    DiskSources sources = DiskSources.beside(guests);
     return LibvirtFiles.names(guests).stream()
         .flatMap(
             guest ->

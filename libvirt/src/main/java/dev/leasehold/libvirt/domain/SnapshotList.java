@@ -52,14 +52,10 @@ public record SnapshotList(List<Snapshot> snapshots) {
       XmlElement changed =
           root.withChildren(
               Stream.concat(
-                  root.children().stream().filter(it -> !it.name().equals("parent")),
+                  root.without("parent").children().stream(),
                   Stream.of(new XmlElement("parent", Map.of(), "", List.of(parentsName)))
                       .filter(_ -> !other.isEmpty())));
       return new Snapshot(name, other, created, isCurrent, changed.toXml());
-    }
-
-    private static long seconds(String text) {
-      return text.matches("[0-9]{1,18}") ? Long.parseLong(text) : 0;
     }
 
     private static Optional<Snapshot> parse(String xml) {
@@ -70,7 +66,7 @@ public record SnapshotList(List<Snapshot> snapshots) {
                   new Snapshot(
                       root.textOf("name"),
                       root.textOf("parent", "name"),
-                      seconds(root.textOf("creationTime").strip()),
+                      HostNeeds.number(root.textOf("creationTime")),
                       root.textOf("active").strip().equals("1"),
                       xml));
     }
@@ -205,12 +201,9 @@ public record SnapshotList(List<Snapshot> snapshots) {
   public boolean reachesIntoVariables() {
     return snapshots.stream()
         .flatMap(it -> XmlElement.parse(it.xml()).stream())
-        .filter(
-            root ->
-                root.all("disks", "disk")
-                    .anyMatch(it -> it.attribute("snapshot").equals("internal")))
+        .filter(root -> root.all("disks", "disk").anyMatch(it -> it.is("snapshot", "internal")))
         .flatMap(root -> root.all("domain", "os", "nvram"))
-        .anyMatch(it -> it.attribute("format").equals("qcow2"));
+        .anyMatch(it -> it.is("format", "qcow2"));
   }
 
   private static int sizeOf(Snapshot snapshot) {

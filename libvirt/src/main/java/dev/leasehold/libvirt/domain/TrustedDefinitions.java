@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.domain;
 
+import dev.leasehold.libvirt.domain.SnapshotList.Snapshot;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -59,7 +60,7 @@ public final class TrustedDefinitions {
                 it ->
                     isTransient
                         && it.name().equals("seclabel")
-                        && it.attribute("type").equals("none")
+                        && it.is("type", "none")
                         && trusted.stream().noneMatch(known -> known.children().contains(it)));
     return new Vetted(
         new DomainXml(vet(claimed)),
@@ -75,20 +76,15 @@ public final class TrustedDefinitions {
    * #vet(DomainXml)}.
    */
   public SnapshotList vet(SnapshotList listed) {
-    return new SnapshotList(
-        listed.snapshots().stream()
-            .flatMap(
-                snapshot ->
-                    XmlElement.parse(snapshot.xml()).stream()
-                        .map(
-                            it ->
-                                snapshot.withXml(
-                                    it.without(TrustedDefinitions::hasPrefix)
-                                        .changing("domain", domain -> vet(comparable(domain)))
-                                        .changing(
-                                            "inactiveDomain", domain -> vet(comparable(domain)))
-                                        .toXml())))
-            .toList());
+    return new SnapshotList(listed.snapshots().stream().flatMap(it -> vet(it).stream()).toList());
+  }
+
+  private Optional<Snapshot> vet(Snapshot snapshot) {
+    return XmlElement.parse(snapshot.xml())
+        .map(it -> it.without(TrustedDefinitions::hasPrefix))
+        .map(it -> it.changing("domain", domain -> vet(comparable(domain))))
+        .map(it -> it.changing("inactiveDomain", domain -> vet(comparable(domain))))
+        .map(it -> snapshot.withXml(it.toXml()));
   }
 
   private XmlElement vet(XmlElement claimed) {
@@ -120,7 +116,7 @@ public final class TrustedDefinitions {
                 devices.withChildren(
                     Stream.concat(
                         source.all("devices", "emulator"),
-                        devices.without(it -> it.name().equals("emulator")).children().stream())));
+                        devices.without("emulator").children().stream())));
   }
 
   /**
@@ -169,7 +165,6 @@ public final class TrustedDefinitions {
                 label.without(
                     it ->
                         it.name().equals("imagelabel")
-                            || (it.name().equals("label")
-                                && label.attribute("type").equals("dynamic"))));
+                            || (it.name().equals("label") && label.is("type", "dynamic"))));
   }
 }

@@ -94,6 +94,18 @@ record XmlElement(
     return attributes.getOrDefault(key, "");
   }
 
+  /** Whether an attribute has this value. */
+  boolean is(String key, String value) {
+    return attribute(key).equals(value);
+  }
+
+  /**
+   * The value of an attribute of the first child with a name; the empty string if there is none.
+   */
+  String attributeOf(String child, String key) {
+    return first(child).map(it -> it.attribute(key)).orElse("");
+  }
+
   /** All elements at a path of names below this one, in the order of the document. */
   Stream<XmlElement> all(String... path) {
     Stream<XmlElement> found = Stream.of(this);
@@ -101,6 +113,11 @@ record XmlElement(
       found = found.flatMap(parent -> parent.children.stream()).filter(it -> it.name.equals(step));
     }
     return found;
+  }
+
+  /** All elements directly inside the children that have this name. */
+  Stream<XmlElement> childrenOf(String child) {
+    return all(child).flatMap(it -> it.children.stream());
   }
 
   /** The first element at a path of names below this one. */
@@ -135,6 +152,11 @@ record XmlElement(
   /** This element without the children for which a test holds. */
   XmlElement without(Predicate<XmlElement> isDropped) {
     return withChildren(children.stream().filter(isDropped.negate()));
+  }
+
+  /** This element without the children that have one of these names. */
+  XmlElement without(String... names) {
+    return without(it -> List.of(names).contains(it.name));
   }
 
   /** This element with a change applied to each child that has the given name. */

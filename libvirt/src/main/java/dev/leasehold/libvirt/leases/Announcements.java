@@ -121,6 +121,6 @@ final class Announcements {
   }
 
   Collection<Wanted> all() {
-    return List.copyOf(byKey.values().stream().map(Announcement::wanted).toList());
+    return byKey.values().stream().map(Announcement::wanted).toList();
   }
 }

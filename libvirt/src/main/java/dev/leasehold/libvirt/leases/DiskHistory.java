@@ -230,12 +230,7 @@ final class DiskHistory {
       Optional<Change> change = change(wanted, needs, writes).filter(it -> !isMade(it));
       Optional<Need> lease = change.flatMap(_ -> leases.heldFor(wanted).stream().findFirst());
       if (lease.isPresent()) {
-        jobs.add(
-            () -> {
-              if (!make(change.orElseThrow(), lease.get())) {
-                isDone.set(false);
-              }
-            });
+        jobs.add(() -> isDone.compareAndSet(true, make(change.orElseThrow(), lease.get())));
       }
     }
     services.world().tasks().runAll("records of " + guest, jobs);

@@ -154,11 +154,7 @@ public final class DiskLeases implements AutoCloseable {
             guest -> override.filter(it -> it.isGranted(guest)).isPresent(),
             files,
             log);
-    this.holders = new GuestHolders(services, new LossProgram(config), follower::follow);
-  }
-
-  private List<GuestHolder> guests() {
-    return holders.all();
+    this.holders = new GuestHolders(services, follower::follow);
   }
 
   /** The call of libvirt that resumes a guest. No thread that answers libvirt makes it. */
@@ -198,7 +194,7 @@ public final class DiskLeases implements AutoCloseable {
    */
   private void watchLocalImages() {
     while (!config.localDirectories().isEmpty() && !closed.await(0, LOCAL_POLL)) {
-      guests().stream().filter(it -> it.local().hasAny()).forEach(follower::wake);
+      holders.all().stream().filter(it -> it.local().hasAny()).forEach(follower::wake);
     }
   }
 
@@ -221,7 +217,7 @@ public final class DiskLeases implements AutoCloseable {
               + ", and this host has put its lease back; find what has done that, such as a job"
               + " that deletes old files, and keep it out of the lease directory");
     }
-    for (GuestHolder holder : guests()) {
+    for (GuestHolder holder : holders.all()) {
       if (holder.noteLoss(loss)) {
         follower.wake(holder);
       }
@@ -251,7 +247,7 @@ public final class DiskLeases implements AutoCloseable {
 
   private List<String> unknownGuests() {
     Set<String> known =
-        guests().stream().map(holder -> holder.guest().name()).collect(Collectors.toSet());
+        holders.all().stream().map(holder -> holder.guest().name()).collect(Collectors.toSet());
     synchronized (statusFiles) {
       return statusFiles.current().stream().filter(it -> !known.contains(it)).toList();
     }
@@ -312,12 +308,7 @@ public final class DiskLeases implements AutoCloseable {
   private void callListener(Guest guest, BoundedCalls.Work call) throws LeaseFailure {
     boolean _ =
         files.get(
-            "the record of " + guest,
-            () -> {
-              call.run();
-              return true;
-            },
-            () -> Timing.maxQueueing(cluster.latency()));
+            "the record of " + guest, call.asQuery(), () -> Timing.maxQueueing(cluster.latency()));
   }
 
   private boolean keepsRecords() {
@@ -431,7 +422,7 @@ public final class DiskLeases implements AutoCloseable {
    * because they have a network disk and no lease element. Does not block on storage.
    */
   public List<String> guestsThatNeedNetworkLeases() {
-    return guests().stream()
+    return holders.all().stream()
         .filter(GuestHolder::alive)
         .flatMap(holder -> holder.status().stream().map(DomainStatus::domain))
         .filter(domain -> domain.leases().isEmpty())

@@ -6,6 +6,7 @@ import static java.nio.file.StandardWatchEventKinds.ENTRY_CREATE;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
+import dev.leasehold.libvirt.leases.DiskLeases.LeaseProblem;
 import dev.leasehold.linux.Threads;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -122,7 +123,7 @@ final class GuestFollower implements AutoCloseable {
   }
 
   /** The current problems with the leases of live guests. */
-  List<DiskLeases.LeaseProblem> problems() {
+  List<LeaseProblem> problems() {
     return followed.values().stream()
         .flatMap(follow -> follow.problems().filter(_ -> follow.holder.alive()))
         .toList();
@@ -146,7 +147,7 @@ final class GuestFollower implements AutoCloseable {
   private final class Follow {
     private final GuestHolder holder;
     private final Tasks.Signal changed = world.tasks().newSignal();
-    private volatile Optional<DiskLeases.LeaseProblem> problem = Optional.empty();
+    private volatile Optional<LeaseProblem> problem = Optional.empty();
     private Optional<Long> failingSince = Optional.empty();
     private Optional<Long> resumedAt = Optional.empty();
 
@@ -271,11 +272,9 @@ final class GuestFollower implements AutoCloseable {
           outcome.failures().stream().filter(it -> it.kind() == LeaseFailure.Kind.BUSY).findFirst();
       boolean isSplitBrain = busy.isPresent() && outcome.runs();
       String why = busy.orElse(outcome.failures().getFirst()).message();
-      DiskLeases.LeaseProblem found =
-          new DiskLeases.LeaseProblem(
-              isSplitBrain
-                  ? DiskLeases.LeaseProblem.Kind.SPLIT_BRAIN
-                  : DiskLeases.LeaseProblem.Kind.LACKS_LEASE,
+      LeaseProblem found =
+          new LeaseProblem(
+              isSplitBrain ? LeaseProblem.Kind.SPLIT_BRAIN : LeaseProblem.Kind.LACKS_LEASE,
               guest,
               why,
               busy.isPresent() || outcome.runs());
@@ -291,25 +290,24 @@ final class GuestFollower implements AutoCloseable {
       }
     }
 
-    Stream<DiskLeases.LeaseProblem> problems() {
+    Stream<LeaseProblem> problems() {
       return Stream.of(
               problem, holder.limitation().map(this::limited), whyPaused.map(this::notResumed))
           .flatMap(Optional::stream);
     }
 
-    private DiskLeases.LeaseProblem notResumed(String why) {
-      return new DiskLeases.LeaseProblem(
-          DiskLeases.LeaseProblem.Kind.NOT_RESUMED,
+    private LeaseProblem notResumed(String why) {
+      return new LeaseProblem(
+          LeaseProblem.Kind.NOT_RESUMED,
           holder.guest(),
           "libvirt has not resumed it after a migration, snapshot, save or dump; " + why,
           true);
     }
 
-    private DiskLeases.LeaseProblem limited(String why) {
+    private LeaseProblem limited(String why) {
       // Without a status file, the guest may have network disks that got no lease.
       boolean isUrgent = why.equals(GuestNeeds.NO_STATUS);
-      return new DiskLeases.LeaseProblem(
-          DiskLeases.LeaseProblem.Kind.LIMITED, holder.guest(), why, isUrgent);
+      return new LeaseProblem(LeaseProblem.Kind.LIMITED, holder.guest(), why, isUrgent);
     }
   }
 }

@@ -143,6 +143,17 @@ final class GuestHolder {
     GuestMemo.decode(memo).forEach(announcements::put);
   }
 
+  /** The right to run a command, until it is closed. */
+  private interface Turn extends AutoCloseable {
+    @Override
+    void close();
+  }
+
+  private Turn takeTurn() {
+    turn.lock();
+    return turn::unlock;
+  }
+
   Guest guest() {
     return guest;
   }
@@ -177,11 +188,8 @@ final class GuestHolder {
 
   /** Whether the process holds any lease. */
   boolean hasAny() throws LeaseFailure {
-    turn.lock();
-    try {
+    try (Turn _ = takeTurn()) {
       return !held.all().isEmpty();
-    } finally {
-      turn.unlock();
     }
   }
 
@@ -293,8 +301,7 @@ final class GuestHolder {
    * @throws LeaseFailure if QEMU must not be executed
    */
   void start(DomainStatus status, List<GrantedLease> inherited) throws LeaseFailure {
-    turn.lock();
-    try {
+    try (Turn _ = takeTurn()) {
       startedBy = Optional.of(status.job());
       GuestNeeds needs = needs(Optional.of(status));
       local.lock(needs.wanted().values());
@@ -312,8 +319,6 @@ final class GuestHolder {
         leases.take(
             needs.wanted().values(), waiting((it, lease) -> requireFitToStart(it, lease, saved)));
       }
-    } finally {
-      turn.unlock();
     }
   }
 
@@ -448,8 +453,7 @@ final class GuestHolder {
    * @throws LeaseFailure if libvirt must not continue
    */
   boolean acquire(Wanted asked) throws LeaseFailure {
-    turn.lock();
-    try {
+    try (Turn _ = takeTurn()) {
       sharedDisks = Set.of();
       GuestNeeds needs = needs(status());
       noteLimitation(needs);
@@ -469,8 +473,6 @@ final class GuestHolder {
       }
       services.log().info(guest + " has " + asked.described());
       return isNew;
-    } finally {
-      turn.unlock();
     }
   }
 
@@ -567,7 +569,7 @@ final class GuestHolder {
                     .withShareEnough(migration.isHeld()));
     if (status.migrates()) {
       // A refusal would not help the guest, because the other host needs the storage, too.
-      new StoreWaits(services.manager(), services.world()).throughOutage(take, this::alive);
+      held.waits().throughOutage(take, this::alive);
     } else {
       take.make(false);
     }
@@ -625,8 +627,7 @@ final class GuestHolder {
     if (sharedDisks.contains(key)) {
       return;
     }
-    turn.lock();
-    try {
+    try (Turn _ = takeTurn()) {
       announcements.withdraw(key);
       GuestNeeds needs = needs(status());
       local.follow(needs);
@@ -648,23 +649,18 @@ final class GuestHolder {
       } else if (needs.status().isPresent()) {
         boolean _ = giveUpUnneeded(needs, role);
       }
-    } finally {
-      turn.unlock();
     }
   }
 
   /** Shares the leases, unless the migration has failed since libvirt released them. */
   private void shareWithDestination() {
-    turn.lock();
-    try {
+    try (Turn _ = takeTurn()) {
       GuestNeeds needs = needs(status());
       if (role(needs) == Role.SHARING) {
         boolean _ = giveUpUnneeded(needs, Role.SHARING);
       }
     } catch (LeaseFailure e) {
       services.log().debug(e.message()); // The next comparison tries again, and reports it.
-    } finally {
-      turn.unlock();
     }
   }
 
@@ -677,13 +673,10 @@ final class GuestHolder {
 
   /** Fails with the reason unless the daemon may resume the guest now. */
   void requireResumable() throws LeaseFailure {
-    turn.lock();
-    try {
+    try (Turn _ = takeTurn()) {
       GuestNeeds needs = needs(status());
       Map<Wanted, List<Need>> own = leases.plan(needs.exclusive(), Terms.of(Check.NONE, NO_WAIT));
       pause.requireResumable(needs, own.values().stream().flatMap(List::stream).toList());
-    } finally {
-      turn.unlock();
     }
   }
 
@@ -712,8 +705,7 @@ final class GuestHolder {
    * migration does not count, because it passes the leases between two processes.
    */
   boolean isSecondWriter() {
-    turn.lock();
-    try {
+    try (Turn _ = takeTurn()) {
       GuestNeeds needs = needs(status());
       if (!needs.runs()
           || needs.status().filter(DomainStatus::migrates).isPresent()
@@ -726,8 +718,6 @@ final class GuestHolder {
           .anyMatch(need -> isKnownOf(need, all -> all.stream().anyMatch(this::isOtherWriter)));
     } catch (LeaseFailure e) {
       return false; // The comparison reports this failure.
-    } finally {
-      turn.unlock();
     }
   }
 
@@ -762,8 +752,7 @@ final class GuestHolder {
    * Corrects the difference between the guest's leases and its needs. Waits for no other holder.
    */
   Outcome reconcile() {
-    turn.lock();
-    try {
+    try (Turn _ = takeTurn()) {
       handover.statusWritten(statusWritten());
       if (held.areUnknown()) {
         // in a storage outage, reading the leases may take many minutes
@@ -782,8 +771,6 @@ final class GuestHolder {
       return reconcile(needs);
     } catch (LeaseFailure e) {
       return new Outcome(false, List.of(), List.of(e), false);
-    } finally {
-      turn.unlock();
     }
   }
 

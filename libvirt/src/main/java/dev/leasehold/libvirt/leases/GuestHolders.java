@@ -35,7 +35,8 @@ final class GuestHolders {
 
   private final GuestServices services;
   private final LeaseManager manager;
-  private final LossProgram lossProgram;
+  private final DiskLeases.World world;
+
   private final Consumer<GuestHolder> follow;
   private final Map<Integer, GuestHolder> byPid = new HashMap<>();
   private final Map<UUID, Inheritance> inheritances = new ConcurrentHashMap<>();
@@ -46,10 +47,11 @@ final class GuestHolders {
   /**
    * @param follow is told of each new holder
    */
-  GuestHolders(GuestServices services, LossProgram lossProgram, Consumer<GuestHolder> follow) {
+  GuestHolders(GuestServices services, Consumer<GuestHolder> follow) {
     this.services = services;
     this.manager = services.manager();
-    this.lossProgram = lossProgram;
+    this.world = services.world();
+
     this.follow = follow;
   }
 
@@ -75,8 +77,7 @@ final class GuestHolders {
       Optional<UUID> uuid = holder.label().guestUuid();
       if (holder.lifetime() == Lifetime.PROCESS && uuid.isPresent()) {
         Guest guest = new Guest(uuid.get(), holder.label().name(), holder.process().pid());
-        services
-            .world()
+        world
             .processes()
             .find(holder.process())
             .ifPresent(process -> add(guest, holder.id(), process, holder.memo()));
@@ -86,7 +87,7 @@ final class GuestHolders {
 
   private GuestHolder register(Guest guest) throws LeaseFailure {
     Processes.Handle process =
-        services.world().processes().find(guest.pid()).orElseThrow(() -> noProcess(guest));
+        world.processes().find(guest.pid()).orElseThrow(() -> noProcess(guest));
     try {
       HolderLabel label = HolderLabel.guest(guest.name(), Optional.of(guest.uuid()));
       HolderId id = manager.leases().register(guest.pid(), Lifetime.PROCESS, label);
@@ -95,7 +96,7 @@ final class GuestHolders {
         process.close();
         throw noProcess(guest);
       }
-      Optional<KillPath> program = lossProgram.of(guest.uuid());
+      Optional<KillPath> program = new LossProgram(services.config()).of(guest.uuid());
       if (program.isPresent()) {
         manager.leases().setKillPath(id, program.get());
       }
@@ -139,18 +140,15 @@ final class GuestHolders {
     UUID guest = ended.guest().uuid();
     Inheritance kept = new Inheritance(ended.guest().pid(), leases);
     inheritances.put(guest, kept);
-    services
-        .world()
-        .tasks()
-        .start(
-            "leases for the successor of " + ended.guest(),
-            () -> {
-              services.world().tasks().sleep(SUCCESSOR);
-              if (inheritances.remove(guest, kept)) {
-                releaseUnclaimed(leases);
-              }
-            });
+    world.tasks().start("leases for the successor of " + ended.guest(), () -> expire(guest, kept));
     return true;
+  }
+
+  private void expire(UUID guest, Inheritance kept) {
+    world.tasks().sleep(SUCCESSOR);
+    if (inheritances.remove(guest, kept)) {
+      releaseUnclaimed(kept.leases());
+    }
   }
 
   /**
@@ -159,9 +157,9 @@ final class GuestHolders {
    */
   List<GrantedLease> claimInheritance(Guest guest) {
     // On a busy host the engine may not have seen the end of the predecessor yet.
-    long end = services.world().clock().bootNanos() + SUCCESSOR.toNanos();
-    while (hasEndedProcess(guest) && services.world().clock().bootNanos() < end) {
-      services.world().tasks().sleep(Duration.ofMillis(5));
+    long end = world.clock().bootNanos() + SUCCESSOR.toNanos();
+    while (hasEndedProcess(guest) && world.clock().bootNanos() < end) {
+      world.tasks().sleep(Duration.ofMillis(5));
     }
     return Optional.ofNullable(inheritances.remove(guest.uuid()))
         .map(Inheritance::leases)
@@ -171,7 +169,7 @@ final class GuestHolders {
   private boolean hasEndedProcess(Guest guest) {
     return manager.leases().snapshot().holders().stream()
         .filter(holder -> holder.label().guestUuid().equals(Optional.of(guest.uuid())))
-        .anyMatch(holder -> !services.world().processes().isAlive(holder.process()));
+        .anyMatch(holder -> !world.processes().isAlive(holder.process()));
   }
 
   /** Releases the inherited leases that no process has adopted. */

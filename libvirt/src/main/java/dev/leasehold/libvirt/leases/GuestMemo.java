@@ -25,15 +25,14 @@ final class GuestMemo {
   private GuestMemo() {}
 
   static String encode(Collection<Announcement> announced) {
-    return announced.stream()
-        .map(
-            it ->
-                tokens(it.wanted()).stream()
-                    .map(word -> URLEncoder.encode(word, StandardCharsets.UTF_8))
-                    .collect(
-                        Collectors.joining(
-                            " ", "", it.stage() == Stage.RELEASED ? " " + RELEASED + "\n" : "\n")))
-        .collect(Collectors.joining());
+    return announced.stream().map(GuestMemo::line).collect(Collectors.joining());
+  }
+
+  private static String line(Announcement announced) {
+    String end = announced.stage() == Stage.RELEASED ? " " + RELEASED + "\n" : "\n";
+    return tokens(announced.wanted()).stream()
+        .map(word -> URLEncoder.encode(word, StandardCharsets.UTF_8))
+        .collect(Collectors.joining(" ", "", end));
   }
 
   private static List<String> tokens(Wanted wanted) {

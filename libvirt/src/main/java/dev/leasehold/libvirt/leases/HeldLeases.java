@@ -6,7 +6,6 @@ import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.holder.HolderId;
-import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.AcquireOptions;
 import dev.leasehold.engine.resource.AcquireOptions.Choice;
 import dev.leasehold.engine.resource.AcquireRequest;
@@ -18,7 +17,6 @@ import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
-import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
@@ -33,7 +31,7 @@ import java.util.Optional;
  * nothing about which leases the guest should have. Only one command may run at a time; the queries
  * are thread-safe.
  */
-final class HeldLeases {
+record HeldLeases(LeaseManager manager, DiskLeases.World world, Guest guest, HolderId id, Log log) {
   /** How long to wait while this host is changing a lease, or while a cleanup holds it. */
   private static final Duration TRANSIENT_WAIT = Duration.ofSeconds(5);
 
@@ -43,30 +41,8 @@ final class HeldLeases {
   private static final Duration FIRST_PAUSE = Duration.ofMillis(5);
   private static final Duration MAX_PAUSE = Duration.ofMillis(100);
 
-  private final LeaseManager manager;
-  private final Tasks tasks;
-  private final Clock clock;
-  private final StoreWaits waits;
-  private final Guest guest;
-  private final HolderId id;
-  private final Log log;
-
-  HeldLeases(LeaseManager manager, DiskLeases.World world, Guest guest, HolderId id, Log log) {
-    this.manager = manager;
-    this.tasks = world.tasks();
-    this.clock = world.clock();
-    this.waits = new StoreWaits(manager, world);
-    this.guest = guest;
-    this.id = id;
-    this.log = log;
-  }
-
-  Guest guest() {
-    return guest;
-  }
-
-  HolderId id() {
-    return id;
+  StoreWaits waits() {
+    return new StoreWaits(manager, world);
   }
 
   /**
@@ -253,7 +229,7 @@ final class HeldLeases {
     if (refusal.code() == ErrorCode.EBUSY
         || (refusal.code() == ErrorCode.EAGAIN && culprit.map(LeaseHolder::local).orElse(true))
         || culprit.flatMap(LeaseHolder::who).filter(Claim.HOLDER::equals).isPresent()) {
-      return TRANSIENT_WAIT.plus(waits.changeTime());
+      return TRANSIENT_WAIT.plus(waits().changeTime());
     }
     // A holder without a note may be this guest or another: sanlock's daemon writes no notes.
     boolean isSameGuest =
@@ -340,13 +316,13 @@ final class HeldLeases {
      * a limit other than zero grows by the time that a release takes there.
      */
     boolean pauseWithin(Duration limit) {
-      long now = clock.bootNanos();
+      long now = world.clock().bootNanos();
       long begun = firstFailure.orElse(now);
       firstFailure = Optional.of(begun);
-      if (limit.isZero() || now - begun >= limit.plus(waits.releaseTime()).toNanos()) {
+      if (limit.isZero() || now - begun >= limit.plus(waits().releaseTime()).toNanos()) {
         return false;
       }
-      tasks.sleep(pause);
+      world.tasks().sleep(pause);
       pause = pause.compareTo(MAX_PAUSE) < 0 ? pause.multipliedBy(2) : pause;
       return true;
     }

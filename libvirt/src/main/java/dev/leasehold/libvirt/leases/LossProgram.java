@@ -21,11 +21,16 @@ public record LossProgram(LeaseholdConfig config) {
 
   /** The program for a guest; empty if the guest is ended by plain signals. */
   Optional<KillPath> of(UUID guest) {
-    return script(config.lostLeaseAction(), guest)
-        // The script is escaped, so that the arguments are split only where we want it
-        // (docs/spec/wire.md 4.3).
-        .map(script -> "-c " + script.replaceAll("[\\\\ ]", "\\\\$0"))
-        .map(arguments -> new KillPath("/bin/sh", arguments, false));
+    if (config.lostLeaseAction() == LostLeaseAction.KILL) {
+      return Optional.empty();
+    }
+    String script =
+        "%svirsh -q -c %s %s %s"
+            .formatted(BOUND, ShellWord.quoted(config.libvirtUri()), DESTROY, guest);
+    // The script is escaped, so that the arguments are split only where we want it
+    // (docs/spec/wire.md 4.3).
+    String arguments = "-c " + script.replaceAll("[\\\\ ]", "\\\\$0");
+    return Optional.of(new KillPath("/bin/sh", arguments, false));
   }
 
   /** Says what this program does to a holder, as in {@code is being powered off}. */
@@ -33,17 +38,5 @@ public record LossProgram(LeaseholdConfig config) {
     return program.arguments().contains(DESTROY + "\\ ")
         ? "is being powered off"
         : "is told to end by " + program.path();
-  }
-
-  private Optional<String> script(LostLeaseAction action, UUID guest) {
-    return switch (action) {
-      case KILL -> Optional.empty();
-      case POWEROFF -> Optional.of(virsh(DESTROY, guest));
-    };
-  }
-
-  private String virsh(String command, UUID guest) {
-    return "%svirsh -q -c %s %s %s"
-        .formatted(BOUND, ShellWord.quoted(config.libvirtUri()), command, guest);
   }
 }

@@ -27,19 +27,9 @@ import java.util.stream.Stream;
  * Finds the images and lease elements in a guest's status file, and the leases that each of them
  * needs (docs/spec/libvirt-sanlock.md 4; docs/guide/libvirt.md). Thread-safe.
  */
-final class Planner {
+record Planner(LeaseholdConfig config, LeaseNaming naming, TimedCalls files) {
   private static final int MAX_NAME_LENGTH = 47;
   private static final int MAX_PATH_LENGTH = 1023;
-
-  private final LeaseholdConfig config;
-  private final LeaseNaming naming;
-  private final TimedCalls files;
-
-  Planner(LeaseholdConfig config, LeaseNaming naming, TimedCalls files) {
-    this.files = files;
-    this.config = config;
-    this.naming = naming;
-  }
 
   /**
    * The images and lease elements that a status file lists, each once and with its strongest use.

@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.TimedCalls;
 import dev.leasehold.cluster.naming.LeaseName;
@@ -174,7 +175,7 @@ public final class PluginGuests {
    * refused a disk that it has: the release of the second disk would take the lease of the first.
    */
   public boolean mayRepeat(int pid, List<ResourceId> leases) {
-    Name disks = Name.of(LeaseholdConfig.LOCKSPACE);
+    Name disks = StoreAddress.LOCKSPACE;
     return leases.stream().anyMatch(lease -> lease.lockspace().sameName(disks))
         && Set.copyOf(leases).size() == leases.size()
         && DomainStatus.ofProcess(world.guests(), pid).filter(it -> !it.isRunning()).isPresent();

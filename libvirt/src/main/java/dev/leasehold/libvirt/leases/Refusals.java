@@ -151,9 +151,8 @@ final class Refusals {
 
   /** The failure for a refused conversion or registration of {@code subject}. */
   static LeaseFailure of(String subject, LeaseException e) {
-    return isBusy(e.code())
-        ? new LeaseFailure(LeaseFailure.Kind.BUSY, LeaseFailure.describe(subject, e))
-        : notBusy(LeaseFailure.describe(subject, e), e.code());
+    String message = LeaseFailure.describe(subject, e);
+    return isBusy(e.code()) ? busy(message) : notBusy(message, e.code());
   }
 
   private static boolean isBusy(ErrorCode code) {

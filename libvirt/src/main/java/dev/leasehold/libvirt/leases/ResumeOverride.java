@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.leases;
 
+import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.engine.port.Processes;
+import dev.leasehold.engine.port.Processes.ProcessId;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.Optional;
 
 /**
  * An administrator's permission to resume a guest whose memory may be stale ({@link StaleMemory}).
@@ -29,7 +30,7 @@ public final class ResumeOverride {
   }
 
   /** Permits the resume of a guest's process for as long as the process {@code command} lives. */
-  public void grant(Guest guest, Processes.ProcessId command) throws IOException {
+  public void grant(Guest guest, ProcessId command) throws IOException {
     records.replace(
         guest.uuid().toString(),
         KIND.encode(
@@ -48,19 +49,18 @@ public final class ResumeOverride {
   /** Whether a live command permits the resume of this very process. */
   public boolean isGranted(Guest guest) {
     try {
-      Optional<Fields> found = records.read(guest.uuid().toString(), KIND);
-      if (found.isEmpty()) {
-        return false;
-      }
-      Fields fields = found.get();
-      return fields.text("boot").equals(processes.bootId())
-          && fields.get("pid", Integer::valueOf) == guest.pid()
-          && processes.isAlive(
-              new Processes.ProcessId(
-                  fields.get("command", Integer::valueOf),
-                  fields.get("command_start", Long::valueOf)));
+      return records.read(guest.uuid().toString(), KIND, it -> permits(it, guest)).orElse(false);
     } catch (IOException e) {
       return false; // Without a permission, the resume is refused and says what to do.
     }
+  }
+
+  private boolean permits(Fields fields, Guest guest) throws DamagedRecordException {
+    return fields.text("boot").equals(processes.bootId())
+        && fields.get("pid", Integer::valueOf) == guest.pid()
+        && processes.isAlive(
+            new ProcessId(
+                fields.get("command", Integer::valueOf),
+                fields.get("command_start", Long::valueOf)));
   }
 }

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
@@ -101,17 +102,11 @@ final class StaleMemory {
     this.held = held;
     this.history = history;
     this.process = process;
-    LINE.matcher(memo)
-        .results()
-        .forEach(
-            it ->
-                gaps.put(
-                    it.group(1),
-                    new Gap(
-                        Kind.valueOf(it.group(2)),
-                        Long.parseLong(it.group(3)),
-                        Long.parseLong(it.group(4)),
-                        it.group(5))));
+    for (Matcher line = LINE.matcher(memo); line.find(); ) {
+      long version = Long.parseLong(line.group(3));
+      long peer = Long.parseLong(line.group(4));
+      gaps.put(line.group(1), new Gap(Kind.valueOf(line.group(2)), version, peer, line.group(5)));
+    }
   }
 
   /** Returns the lines that the next daemon must find in the guest's memo. */

@@ -107,11 +107,12 @@ class VirshTest implements Libvirt.Listener {
   void aRefusalIsToldFromALostConnection() throws IOException {
     Virsh refusing =
         virsh("printf 'error: Failed to resume domain\\nerror: no lease\\n' >&2; exit 1");
-    LibvirtException refusal = catchThrowableOfType(LibvirtException.class, refusing::ping);
+    LibvirtException refusal = catchThrowableOfType(LibvirtException.class, refusing::activePools);
     assertThat(refusal).hasMessage("no lease").matches(LibvirtException::isRefusal);
 
     Virsh cutOff = virsh("echo 'error: Disconnected from test:/// due to end of file' >&2; exit 1");
-    assertThat(catchThrowableOfType(LibvirtException.class, cutOff::ping).isRefusal()).isFalse();
+    assertThat(catchThrowableOfType(LibvirtException.class, cutOff::activePools).isRefusal())
+        .isFalse();
   }
 
   @Test
@@ -169,11 +170,11 @@ class VirshTest implements Libvirt.Listener {
       awaitLast("STOPPED");
       int before = probes.get();
       Waiting.until("two more probes", TIMEOUT, () -> probes.get() >= before + 2);
-      assertThatThrownBy(first::ping).hasMessage("libvirt is stopped");
+      assertThatThrownBy(first::activePools).hasMessage("libvirt is stopped");
     }
     Virsh next = virsh(script);
     try (var _ = next.subscribe(this)) {
-      assertThatThrownBy(next::ping).hasMessage("libvirt is stopped");
+      assertThatThrownBy(next::activePools).hasMessage("libvirt is stopped");
       assertThat(directory.resolve("calls")).content().hasLineCount(1);
 
       Files.delete(directory.resolve("stopped"));
@@ -187,7 +188,7 @@ class VirshTest implements Libvirt.Listener {
     presence = Presence.ABSENT;
     Virsh virsh = virsh("");
     try (var _ = virsh.subscribe(this)) {
-      virsh.ping();
+      virsh.activePools();
     }
     assertThat(heard).containsExactly("DORMANT");
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.sanlockcommand;
 
-import dev.leasehold.sanlock.wire.Escapes;
+import dev.leasehold.ondisk.SafeText;
 import dev.leasehold.sanlock.wire.ResourceText;
 import dev.leasehold.sanlock.wire.WireCommand;
 import dev.leasehold.sanlock.wire.WireMessage;
@@ -80,7 +80,7 @@ record StatusReport(Line line, SafeOutput out, Caller caller) {
 
   private static String text(WireState state, WireResource resource) {
     String text = ResourceText.print(resource.withLver(state.data64()));
-    return Escapes.size(text) <= MAX_PRINTED
+    return SafeText.size(text) <= MAX_PRINTED
         ? "r " + text + " p " + state.data32() + suffix(state)
         : "r " + resource.lockspace() + ":" + resource.name() + " p " + state.data32();
   }

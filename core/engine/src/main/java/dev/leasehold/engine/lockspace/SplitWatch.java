@@ -13,7 +13,6 @@ import dev.leasehold.engine.outage.SplitNotes.StaleRecord;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.lease.DeltaHold;
 import dev.leasehold.lease.HostSighting;
-import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Pause;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.ErrorCode;
@@ -272,7 +271,7 @@ final class SplitWatch {
     long pause =
         Timing.maxPause(host.ioTimeout()).plus(ROUND.multipliedBy(OPEN_ROUNDS)).toSeconds();
     return renewals
-        .lastAnswerOf(new Member(host.hostId(), host.generation()))
+        .lastAnswerOf(host.member())
         .map(
             last ->
                 host.timestamp() - last.timestamp() > pause

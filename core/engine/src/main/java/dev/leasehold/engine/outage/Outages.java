@@ -49,6 +49,11 @@ public interface Outages {
   /** This host's outage state; empty if it has no delta lease in the lockspace. Does no I/O. */
   Optional<OutageView> view(Name lockspace);
 
+  /** Whether a lockspace has a {@link #view}, and has Leasehold's format. */
+  default boolean hasLeaseholdFormat(Name lockspace) {
+    return view(lockspace).filter(OutageView::hasLeaseholdFormat).isPresent();
+  }
+
   /** The hosts that are asked for their renewals, by rising host id. Does no I/O. */
   List<PeerView> peers(Name lockspace);
 }

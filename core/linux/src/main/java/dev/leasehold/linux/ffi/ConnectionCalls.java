@@ -132,10 +132,8 @@ public final class ConnectionCalls {
     if (socket < 0) {
       return socket;
     }
-    try {
+    try (ScopedFd _ = new ScopedFd(socket)) {
       return ask(socket, request, found);
-    } finally {
-      FileSystemCalls.close(socket);
     }
   }
 

@@ -14,6 +14,7 @@ import dev.leasehold.linux.ffi.Statx.Freshness;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
+import java.util.function.Supplier;
 
 /**
  * The system calls of this package; a test overrides some, to let them hang, fail and be late. Each
@@ -28,8 +29,7 @@ class FileCalls {
   private static final int SCSI_SECONDS = 8;
 
   int open(String path, int flags, int mode) {
-    return answered(
-        FileCredentials.reach(() -> FileSystemCalls.open(path, flags, mode), -Errno.EPERM));
+    return withRights(() -> FileSystemCalls.open(path, flags, mode));
   }
 
   int close(int fd) {
@@ -94,17 +94,16 @@ class FileCalls {
   }
 
   int fallocate(int fd, long size) {
-    return answered(FileCredentials.reach(() -> FileSystemCalls.fallocate(fd, size), -Errno.EPERM));
+    return withRights(() -> FileSystemCalls.fallocate(fd, size));
   }
 
   int setMode(int fd, int mode) {
-    return answered(FileCredentials.reach(() -> FileSystemCalls.fchmod(fd, mode), -Errno.EPERM));
+    return withRights(() -> FileSystemCalls.fchmod(fd, mode));
   }
 
   /** Sets the owner and group of an open file; -1 leaves an id as it is. */
   int setOwner(int fd, int uid, int gid) {
-    return answered(
-        FileCredentials.reach(() -> FileSystemCalls.fchown(fd, uid, gid), -Errno.EPERM));
+    return withRights(() -> FileSystemCalls.fchown(fd, uid, gid));
   }
 
   int sync(int fd) {
@@ -112,23 +111,26 @@ class FileCalls {
   }
 
   int link(String existing, String name) {
-    return answered(
-        FileCredentials.reach(() -> FileSystemCalls.link(existing, name), -Errno.EPERM));
+    return withRights(() -> FileSystemCalls.link(existing, name));
   }
 
   int unlink(String path) {
-    return answered(FileCredentials.reach(() -> FileSystemCalls.unlink(path), -Errno.EPERM));
+    return withRights(() -> FileSystemCalls.unlink(path));
   }
 
   int renameNoReplace(String from, String to) {
-    return answered(
-        FileCredentials.reach(() -> FileSystemCalls.renameNoReplace(from, to), -Errno.EPERM));
+    return withRights(() -> FileSystemCalls.renameNoReplace(from, to));
   }
 
   /** Next entries of an open directory as {@code struct linux_dirent64}; 0 at the end. */
   long entries(int fd, MemorySegment buffer) {
     return answered(
         FileCredentials.reach(() -> FileSystemCalls.getdents(fd, buffer), (long) -Errno.EPERM));
+  }
+
+  /** Makes a call that needs permissions. Its result is EPERM if the rights cannot be taken. */
+  private static int withRights(Supplier<Integer> call) {
+    return answered(FileCredentials.reach(call, -Errno.EPERM));
   }
 
   private static <T> T answered(T result) {

@@ -5,6 +5,7 @@ import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileStatus;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
+import dev.leasehold.linux.ffi.ScopedFd;
 import dev.leasehold.linux.ffi.StatResult;
 import dev.leasehold.linux.ffi.Statx.Freshness;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -43,10 +44,9 @@ public final class LeaseFile {
             | OpenFlags.NON_BLOCKING
             | OpenFlags.NO_CTTY
             | OpenFlags.CLOSE_ON_EXEC;
-    int fd = check(path, FileSystemCalls.open(path, flags, 0));
-    try {
+    try (ScopedFd fd = new ScopedFd(check(path, FileSystemCalls.open(path, flags, 0)))) {
       FileStatus file =
-          changeable(new FileCalls(), fd)
+          changeable(new FileCalls(), fd.number())
               .orElseThrow(
                   () ->
                       FileErrors.of(
@@ -55,10 +55,8 @@ public final class LeaseFile {
                           GIVE
                               + ": it is no lockspace or lease, or has a second name (hard link),"
                               + " or can be executed; inspect the file, and fix that"));
-      check(path, FileSystemCalls.fchown(fd, uid, gid));
-      check(path, FileSystemCalls.fchmod(fd, file.permissions() | permissions));
-    } finally {
-      int _ = FileSystemCalls.close(fd);
+      check(path, FileSystemCalls.fchown(fd.number(), uid, gid));
+      check(path, FileSystemCalls.fchmod(fd.number(), file.permissions() | permissions));
     }
   }
 

@@ -5,6 +5,7 @@ import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileStatus;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
+import dev.leasehold.linux.ffi.ScopedFd;
 import dev.leasehold.linux.ffi.SpawnCalls;
 import dev.leasehold.linux.ffi.StatResult;
 import dev.leasehold.linux.ffi.Statx;
@@ -93,7 +94,7 @@ public record InheritedLock(Path file, int descriptor) implements AutoCloseable 
       if (!(Statx.ofDescriptor(fd, Freshness.CACHED) instanceof StatResult.Ok(FileStatus status))
           || !status.isRegularFile()
           || status.size() > max
-          || !Files.getAttribute(Path.of("/proc/self/fd/" + fd), "unix:uid").equals(owner)) {
+          || !Files.getAttribute(ScopedFd.handleOf(fd), "unix:uid").equals(owner)) {
         throw new IOException(file + " is no run's");
       }
       MemorySegment bytes = arena.allocate(status.size());

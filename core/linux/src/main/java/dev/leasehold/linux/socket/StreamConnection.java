@@ -8,6 +8,7 @@ import dev.leasehold.linux.ffi.Descriptor;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.PollCalls;
+import dev.leasehold.linux.ffi.ScopedFd;
 import dev.leasehold.linux.ffi.SocketCalls;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -157,10 +158,8 @@ public class StreamConnection implements AutoCloseable {
       // A process that was reaped has no pidfd any more (ESRCH, before Linux 6.16 EINVAL too).
       return pidfd == -Errno.ESRCH || pidfd == -Errno.EINVAL;
     }
-    try {
+    try (ScopedFd _ = new ScopedFd(pidfd)) {
       return PollCalls.readable(pidfd) > 0;
-    } finally {
-      FileSystemCalls.close(pidfd);
     }
   }
 

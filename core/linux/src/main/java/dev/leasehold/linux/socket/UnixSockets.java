@@ -6,6 +6,7 @@ import dev.leasehold.linux.Readiness;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
+import dev.leasehold.linux.ffi.ScopedFd;
 import dev.leasehold.linux.ffi.SocketCalls;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -190,8 +191,8 @@ public final class UnixSockets implements AutoCloseable {
     // Whoever may write to the directory can put a link there at any moment.
     int flags = OpenFlags.PATH | OpenFlags.NO_FOLLOW | OpenFlags.CLOSE_ON_EXEC;
     int fd = Errno.check(FileSystemCalls.open("" + file.path(), flags, 0), "" + file.path());
-    try {
-      Path opened = Path.of("/proc/self/fd", "" + fd);
+    try (ScopedFd socket = new ScopedFd(fd)) {
+      Path opened = socket.handle();
       if (((int) Files.getAttribute(opened, "unix:mode") & FILE_TYPE) != SOCKET_FILE) {
         throw new IOException(file.path() + " is not a socket");
       }
@@ -204,8 +205,6 @@ public final class UnixSockets implements AutoCloseable {
       Files.setAttribute(opened, "unix:mode", file.mode());
     } catch (FileSystemException e) {
       throw new FileSystemException("" + file.path(), null, e.getReason());
-    } finally {
-      FileSystemCalls.close(fd);
     }
   }
 

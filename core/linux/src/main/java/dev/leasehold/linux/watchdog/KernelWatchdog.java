@@ -15,8 +15,7 @@ import java.io.IOException;
 public record KernelWatchdog(String path, int fd, boolean stoppable, boolean countsTwice)
     implements WatchdogDevice {
   private static final int WRITE_ONLY = 1;
-  private static final int ENOTTY = 25;
-  private static final int EOPNOTSUPP = 95;
+
   private static final long WDIOC_KEEPALIVE = 0x80045705L;
   private static final long WDIOC_SETTIMEOUT = 0xC0045706L;
   private static final long WDIOC_GETTIMEOUT = 0x80045707L;
@@ -31,9 +30,7 @@ public record KernelWatchdog(String path, int fd, boolean stoppable, boolean cou
    */
   static WatchdogDevice open(String path, WatchdogFacts facts) throws IOException {
     int fd = FileSystemCalls.open(path, WRITE_ONLY | OpenFlags.CLOSE_ON_EXEC, 0);
-    if (fd < 0) {
-      throw new IOException(path + " cannot be opened: " + Errno.describe(-fd));
-    }
+    Errno.check(fd, path + " cannot be opened");
 
     return new KernelWatchdog(
         path, fd, facts.stoppable(), KernelWatchdogs.countsTwice(facts.identity()));
@@ -44,7 +41,7 @@ public record KernelWatchdog(String path, int fd, boolean stoppable, boolean cou
     int seconds = countsTwice ? fireTimeout / 2 : fireTimeout;
     String what = "set to " + seconds + " s";
     int result = FileSystemCalls.ioctlInt(fd, WDIOC_SETTIMEOUT, seconds);
-    if (result == -Errno.EINVAL || result == -EOPNOTSUPP || result == -ENOTTY) {
+    if (result == -Errno.EINVAL || result == -Errno.EOPNOTSUPP || result == -Errno.ENOTTY) {
       throw new RefusedException(path + " cannot be " + what + ": " + Errno.describe(-result));
     }
     succeeded(result, what);
@@ -60,10 +57,7 @@ public record KernelWatchdog(String path, int fd, boolean stoppable, boolean cou
   }
 
   private int succeeded(int result, String what) throws IOException {
-    if (result < 0) {
-      throw new IOException(path + " cannot be " + what + ": " + Errno.describe(-result));
-    }
-    return result;
+    return Errno.check(result, path + " cannot be " + what);
   }
 
   @Override

@@ -2,6 +2,7 @@
 package dev.leasehold.linux.watchdog;
 
 import dev.leasehold.lease.Timing;
+import dev.leasehold.linux.ProcFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -170,10 +171,6 @@ public record KernelWatchdogs(Path root) implements WatchdogDevices {
   }
 
   private static String text(Path directory, String name) {
-    try {
-      return Files.readString(directory.resolve(name)).strip();
-    } catch (IOException e) {
-      return "";
-    }
+    return ProcFile.textOrEmpty(directory.resolve(name));
   }
 }

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux.watchdog;
 
+import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.SystemProgram;
 import java.io.IOException;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -37,7 +36,7 @@ public record WatchdogUsers(Map<String, String> others, Set<String> ofGuard, boo
     Set<String> ofGuard = new HashSet<>();
     boolean guardRuns = false;
     Path proc = root.resolve("proc");
-    for (Path process : entries(proc, "[0-9]*")) {
+    for (Path process : ProcFile.entries(proc, "[0-9]*")) {
       try {
         // Only processes of root, the owner of /proc, count. Other users can give any file
         // the name of a device in a mount namespace of their own.
@@ -118,7 +117,7 @@ public record WatchdogUsers(Map<String, String> others, Set<String> ofGuard, boo
 
   private static List<String> openFiles(Path process) {
     List<String> files = new ArrayList<>();
-    for (Path descriptor : entries(process.resolve("fd"), "*")) {
+    for (Path descriptor : ProcFile.entries(process.resolve("fd"), "*")) {
       try {
         files.add(Files.readSymbolicLink(descriptor).toString());
       } catch (IOException e) {
@@ -126,15 +125,5 @@ public record WatchdogUsers(Map<String, String> others, Set<String> ofGuard, boo
       }
     }
     return files;
-  }
-
-  private static List<Path> entries(Path directory, String glob) {
-    List<Path> found = new ArrayList<>();
-    try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory, glob)) {
-      entries.forEach(found::add);
-    } catch (IOException | DirectoryIteratorException e) {
-      // The process has exited, or this user may not inspect it.
-    }
-    return found;
   }
 }

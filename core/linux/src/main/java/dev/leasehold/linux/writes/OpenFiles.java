@@ -261,18 +261,13 @@ record OpenFiles(
   }
 
   private static List<String> info(Path proc, int number) throws IOException {
-    byte[] head = head(proc.resolve("fdinfo/" + number), INFO_BYTES);
-    return new String(head, StandardCharsets.US_ASCII).lines().toList();
+    try (InputStream in = Files.newInputStream(proc.resolve("fdinfo/" + number))) {
+      return new String(in.readNBytes(INFO_BYTES), StandardCharsets.US_ASCII).lines().toList();
+    }
   }
 
   private static Optional<Mount> mount(List<String> info, Mounts mounts) {
     return mounts.get(Integer.parseInt(value(info, "mnt_id:").orElse("-1")));
-  }
-
-  private static byte[] head(Path file, int max) throws IOException {
-    try (InputStream in = Files.newInputStream(file)) {
-      return in.readNBytes(max);
-    }
   }
 
   private static int flags(List<String> info) {

@@ -4,17 +4,8 @@ package dev.leasehold.libvirt.virtlockd.rpc;
 import java.nio.ByteBuffer;
 
 /** One message: a header, and a payload that depends on it. */
-public final class Message {
-
-  private final RpcHeader header;
-  private final byte[] payload;
-
-  /** Creates a message from a header and a copy of the payload. */
-  public Message(RpcHeader header, byte[] payload) {
-    this.header = header;
-    this.payload = payload.clone();
-  }
-
+@SuppressWarnings("ArrayRecordComponent") // nobody changes or compares a payload
+public record Message(RpcHeader header, byte[] payload) {
   /** Creates a message without a payload. */
   public static Message of(RpcHeader header) {
     return new Message(header, new byte[0]);
@@ -23,16 +14,6 @@ public final class Message {
   /** Creates the error reply to a call. */
   public static Message failure(RpcHeader call, RpcError error) {
     return new Message(call.reply(RpcHeader.ERROR), error.encode());
-  }
-
-  /** The message's header. */
-  public RpcHeader header() {
-    return header;
-  }
-
-  /** A copy of the message's payload. */
-  public byte[] payload() {
-    return payload.clone();
   }
 
   /** The bytes of the message, beginning with the length word, which counts itself. */

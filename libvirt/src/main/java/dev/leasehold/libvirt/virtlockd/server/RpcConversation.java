@@ -43,10 +43,8 @@ record RpcConversation(StreamConnection connection, PeerProcess peer, Calls call
   void run() {
     MessageReader reader = new MessageReader(connection::read);
     try {
-      for (Optional<Message> message = reader.next();
-          message.isPresent();
-          message = reader.next()) {
-        Optional<Message> reply = answer(message.get());
+      for (Optional<Message> next = reader.next(); next.isPresent(); next = reader.next()) {
+        Optional<Message> reply = answer(next.get());
         if (reply.isPresent()) {
           byte[] bytes = reply.get().encode();
           connection.write(bytes, 0, bytes.length, REPLY_LIMIT);

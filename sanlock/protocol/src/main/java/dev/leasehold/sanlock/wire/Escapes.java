@@ -77,9 +77,4 @@ public final class Escapes {
     byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
     return Arrays.copyOf(bytes, Math.min(bytes.length, max));
   }
-
-  /** Returns the length of a text in bytes of UTF-8. */
-  public static int size(String text) {
-    return text.getBytes(StandardCharsets.UTF_8).length;
-  }
 }

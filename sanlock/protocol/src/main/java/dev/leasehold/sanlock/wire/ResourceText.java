@@ -2,6 +2,7 @@
 package dev.leasehold.sanlock.wire;
 
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.SafeText;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -25,7 +26,7 @@ public final class ResourceText {
    *     disks, and -1 for any other error
    */
   public static WireResource parse(String text) throws TextFormatException {
-    require(Escapes.size(text) >= MIN_LENGTH, TOO_SHORT);
+    require(SafeText.size(text) >= MIN_LENGTH, TOO_SHORT);
     List<String> parts = Escapes.split(text, Integer.MAX_VALUE);
     int colons = parts.size() - 1;
     require(colons != 0 && colons != 2, FAULT);
@@ -54,7 +55,7 @@ public final class ResourceText {
 
   private static Name name(String part) throws TextFormatException {
     String name = Escapes.unescaped(part);
-    require(Escapes.size(name) <= Name.SIZE, FAULT);
+    require(SafeText.size(name) <= Name.SIZE, FAULT);
     return Escapes.name(name);
   }
 
@@ -65,7 +66,7 @@ public final class ResourceText {
 
   private static String unescaped(String part) throws TextFormatException {
     String text = Escapes.unescaped(part);
-    require(!text.isEmpty() && Escapes.size(text) < WireDisk.PATH_SIZE, FAULT);
+    require(!text.isEmpty() && SafeText.size(text) < WireDisk.PATH_SIZE, FAULT);
     return text;
   }
 

@@ -288,8 +288,7 @@ final class ModelLibvirt implements Libvirt {
     };
   }
 
-  @Override
-  public void ping() throws LibvirtException {
+  private void requireAnswer() throws LibvirtException {
     if (isUnavailable()) {
       throw LibvirtException.unanswered("libvirt does not answer");
     }
@@ -297,13 +296,13 @@ final class ModelLibvirt implements Libvirt {
 
   @Override
   public DomainState state(UUID guest) throws LibvirtException {
-    ping();
+    requireAnswer();
     return state;
   }
 
   @Override
   public boolean hasOtherCalled(String name, UUID guest) throws LibvirtException {
-    ping();
+    requireAnswer();
     return (isPersistent || hasProcess) && name.equals(NAME) && !guest.equals(GUEST);
   }
 
@@ -341,7 +340,7 @@ final class ModelLibvirt implements Libvirt {
 
   @Override
   public void define(String xml) throws LibvirtException {
-    ping();
+    requireAnswer();
     isPersistent = true;
   }
 
@@ -353,7 +352,7 @@ final class ModelLibvirt implements Libvirt {
 
   @Override
   public String migratableXml(UUID guest) throws LibvirtException {
-    ping();
+    requireAnswer();
     return "<domain><name>%s</name><uuid>%s</uuid></domain>".formatted(NAME, GUEST);
   }
 
@@ -369,11 +368,11 @@ final class ModelLibvirt implements Libvirt {
 
   @Override
   public void discardMemory(UUID guest) throws LibvirtException {
-    ping();
+    requireAnswer();
   }
 
   private void require(boolean condition, String refusal) throws LibvirtException {
-    ping();
+    requireAnswer();
     if (!condition) {
       throw LibvirtException.refused(refusal);
     }

@@ -175,7 +175,16 @@ final class SiteHost {
             tasks,
             config,
             () ->
-                new HostFacts("simulated", true, 0, List.of(Integer.toString(number)), false, true),
+                new HostFacts(
+                    "simulated",
+                    true,
+                    0,
+                    List.of(Integer.toString(number)),
+                    false,
+                    true,
+                    Optional.empty(),
+                    List.of(),
+                    Optional.empty()),
             site.networkOf(this),
             Optional::empty,
             (_, line) -> site.log(number, line));
