@@ -68,7 +68,7 @@ public final class Cluster implements AutoCloseable {
 
   /** Begins to join the store, and returns at once. */
   public void start() {
-    membership.start();
+    membership.start(new StoreAdmission(services, membership));
     services.tasks().start("the cluster's settings", this::followStore);
   }
 

@@ -60,11 +60,11 @@ record LastSeen(List<String> hosts, boolean hasLeaseholdFormat, List<Renewal> re
    * record back too, but the other hosts then go on renewing.
    */
   boolean isAheadOf(LockspaceSnapshot lockspace) {
-    return !renewals.isEmpty()
-        && lockspace
-            .recordOf(renewals.getFirst().member().hostId())
-            .map(renewals.getFirst()::isMissingFrom)
-            .orElse(true)
+    if (renewals.isEmpty()) {
+      return false;
+    }
+    Renewal own = renewals.getFirst();
+    return lockspace.recordOf(own.member().hostId()).map(own::isMissingFrom).orElse(true)
         && renewals.stream()
             .noneMatch(
                 it ->

@@ -36,15 +36,12 @@ final class LastSeenKeeper {
   synchronized void observe(LockspaceView own, List<HostView> hosts, List<String> names) {
     Renewal mine =
         new Renewal(new Member(own.spec().hostId(), own.generation()), own.lastSuccess());
-    List<Renewal> renewals =
-        Stream.concat(
-                Stream.of(mine),
-                hosts.stream()
-                    .filter(
-                        it -> it.hostId() != own.spec().hostId() && it.state() == HostState.LIVE)
-                    .limit(LastSeen.MAX_HOSTS)
-                    .map(it -> new Renewal(it.member(), it.timestamp())))
-            .toList();
+    Stream<Renewal> others =
+        hosts.stream()
+            .filter(it -> it.hostId() != own.spec().hostId() && it.state() == HostState.LIVE)
+            .limit(LastSeen.MAX_HOSTS)
+            .map(it -> new Renewal(it.member(), it.timestamp()));
+    List<Renewal> renewals = Stream.concat(Stream.of(mine), others).toList();
     List<Renewal> certain = written.map(LastSeen::renewals).orElse(List.of());
     if (ageing.isEmpty() || !ageing.getFirst().member().equals(mine.member())) {
       ageing = renewals;

@@ -12,6 +12,7 @@ import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.OutageTerms;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.StorageException;
@@ -138,15 +139,9 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
       throws LeaseFailure {
     try {
       outage.write(store.records());
-      return await(
-          member ->
-              member
-                  .outageTerms()
-                  .filter(terms -> terms.witnesses().isEmpty())
-                  .filter(terms -> terms.longTime() > outage.length().toSeconds())
-                  .isPresent(),
-          _ -> {},
-          progress);
+      long seconds = outage.length().toSeconds();
+      Predicate<OutageTerms> isEnough = it -> it.witnesses().isEmpty() && it.longTime() > seconds;
+      return await(member -> member.outageTerms().filter(isEnough).isPresent(), _ -> {}, progress);
     } catch (IOException | StorageException | LeaseException e) {
       throw failure(e);
     }

@@ -35,7 +35,6 @@ public final class RunPublisher implements AutoCloseable {
   private final LeaseManager manager;
   private final HostSystem host;
   private final LeaseStore store;
-
   private final HostRegistry registry;
   private final BoundedCalls calls;
   private final Tasks.Signal closed;
@@ -49,7 +48,6 @@ public final class RunPublisher implements AutoCloseable {
     this.manager = manager;
     this.host = host;
     this.store = LeaseStore.at(host, address);
-
     this.registry = new HostRegistry(manager, host, store, () -> clusterFireTimeout);
     this.calls = host.calls(ClusterServices.CALL, 1);
     this.closed = tasks.newSignal();

@@ -14,7 +14,7 @@ import java.util.function.Consumer;
  * Checks before each join that this host may join the lease store, and creates its lockspace if the
  * store is new. Blocks on storage.
  */
-final class StoreAdmission {
+final class StoreAdmission implements StoreMembership.Admission {
   /** The time limit for creating a lockspace, which takes three steps of at most a minute each. */
   private static final Duration CREATION = Duration.ofMinutes(4);
 
@@ -28,12 +28,8 @@ final class StoreAdmission {
     this.creations = services.host().calls(CREATION, ClusterServices.MAX_CALLS);
   }
 
-  /**
-   * Checks that the store may be joined, and creates its lockspace if that is due.
-   *
-   * @return what is to be done once the store is joined
-   */
-  Consumer<LockspaceView> admit() throws LeaseFailure {
+  @Override
+  public Consumer<LockspaceView> admit() throws LeaseFailure {
     LeaseStore store = membership.store();
     KnownStore known = membership.known();
 

@@ -103,6 +103,17 @@ final class StoreMembership implements AutoCloseable {
    */
   private record State(Phase phase, Instant since, Optional<Problem> obstacle, long failures) {}
 
+  /** The conditions of a join. */
+  @FunctionalInterface
+  interface Admission {
+    /**
+     * Checks that the store may be joined, and creates its lockspace if that is due.
+     *
+     * @return what is to be done once the store is joined
+     */
+    Consumer<LockspaceView> admit() throws LeaseFailure;
+  }
+
   private final ClusterServices services;
   private final Lockspaces lockspaces;
   private final LeaseStore store;
@@ -157,18 +168,17 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /** Begins to join, and returns at once. */
-  void start() {
+  void start(Admission admission) {
     lockspaces.waitBy(name, lockspacePath(), registry);
     outages.start();
     services.manager().addListener(listener);
-    services.tasks().start("membership of " + store.path(), this::run);
+    services.tasks().start("membership of " + store.path(), () -> run(admission));
     services.tasks().start("host records in " + store.path(), this::keepRecords);
   }
 
   // ---- the life of a membership ----
 
-  private void run() {
-    StoreAdmission admission = new StoreAdmission(services, this);
+  private void run(Admission admission) {
     Duration pause = FIRST_PAUSE;
     while (phase() != Phase.ENDED) {
       long seen = wanted.version();
@@ -194,7 +204,7 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /** Takes one step. The engine knows whether the lockspace is joined, and the phase follows it. */
-  private void advance(StoreAdmission admission) {
+  private void advance(Admission admission) {
     Optional<LockspaceView> joined = joined();
     switch (phase()) {
       case JOINING, BLOCKED, REFUSED, MEMBER -> {
@@ -241,7 +251,7 @@ final class StoreMembership implements AutoCloseable {
     return before;
   }
 
-  private void attempt(StoreAdmission admission) {
+  private void attempt(Admission admission) {
     try {
       join(admission);
     } catch (LeaseFailure e) {
@@ -277,7 +287,7 @@ final class StoreMembership implements AutoCloseable {
    * Makes one attempt to join. Returns without having joined if a client of the sanlock socket is
    * joining or leaving.
    */
-  private void join(StoreAdmission admission) throws LeaseFailure, LeaseException {
+  private void join(Admission admission) throws LeaseFailure, LeaseException {
     Optional<LockspaceView> other = inEngine();
     if (other.isPresent()) {
       if (other.get().spec().path().equals(lockspacePath())) {

@@ -84,7 +84,6 @@ final class StoreOutagePort implements OutagePort {
 
   private final ClusterServices services;
   private final LeaseStore store;
-
   private final Records memory;
   private final String name;
   private final BoundedCalls reads;
@@ -98,7 +97,6 @@ final class StoreOutagePort implements OutagePort {
   StoreOutagePort(ClusterServices services, LeaseStore store) {
     this.services = services;
     this.store = store;
-
     this.memory = services.host().memory(TOPIC);
     this.name = LeaseName.ofPath(store.path());
     this.reads = services.host().calls(ClusterServices.CALL, 1);

@@ -33,7 +33,6 @@ public final class StoreWatch {
   private final LeaseManager manager;
   private final Clock clock;
   private final StoreAddress store;
-
   private final int ioTimeout;
 
   /** When each host was last known to be alive. */

@@ -190,13 +190,9 @@ public record ClusterSettings(
     Map<Key, String> changes = new TreeMap<>();
     for (Key key : KEYS) {
       if (!Objects.equals(values.get(key), earlier.values.get(key))) {
-        changes.put(
-            key,
-            "%s is %s instead of %s"
-                .formatted(
-                    key.text(),
-                    values.getOrDefault(key, "unset"),
-                    earlier.values.getOrDefault(key, "unset")));
+        String before = earlier.values.getOrDefault(key, "unset");
+        String now = values.getOrDefault(key, "unset");
+        changes.put(key, "%s is %s instead of %s".formatted(key.text(), now, before));
       }
     }
     return changes;

@@ -164,13 +164,6 @@ final class DeviceStore extends LeaseStore {
     }
   }
 
-  private void requirePresent() throws LeaseFailure {
-    Optional<String> absence = absence();
-    if (absence.isPresent()) {
-      throw LeaseFailure.unavailable(absence.get());
-    }
-  }
-
   // ---- the lockspace ----
 
   @Override

@@ -64,14 +64,13 @@ record DirectoryCheck(
       probe(leases);
       return true;
     } catch (IOException e) {
+      String fault =
+          e instanceof NotDirectoryException
+              ? "is not a directory"
+              : "does not exist or is not visible";
       found.warning(
           Topic.DIRECTORY,
-          "the lease directory %s%s: no guest can be started"
-              .formatted(
-                  directory,
-                  e instanceof NotDirectoryException
-                      ? " is not a directory"
-                      : " does not exist or is not visible"),
+          "the lease directory %s %s: no guest can be started".formatted(directory, fault),
           "mount the storage that all hosts share there, or set disk_lease_dir");
       return false;
     }

@@ -189,10 +189,7 @@ final class DirectoryStore extends LeaseStore {
 
   private void createLockspace(FirstLockspace first, LeaseholdConfig config) throws LeaseFailure {
     OptionalInt owner = config.uid().isPresent() ? config.uid() : first.owner();
-    Optional<String> absence = absence();
-    if (absence.isPresent()) {
-      throw LeaseFailure.unavailable(absence.get());
-    }
+    requirePresent();
     try {
       new NewLockspace(host, address)
           .make(

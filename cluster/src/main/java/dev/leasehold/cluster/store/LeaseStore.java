@@ -126,6 +126,14 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   /** What is wrong with the path, and what to do; empty if the store's storage is there. */
   public abstract Optional<String> absence();
 
+  /** Fails with the {@link #absence} of the store's storage. */
+  final void requirePresent() throws LeaseFailure {
+    Optional<String> absence = absence();
+    if (absence.isPresent()) {
+      throw LeaseFailure.unavailable(absence.get());
+    }
+  }
+
   /**
    * Returns why the storage is missing although it should be there. A store that cannot be read may
    * then still be in use. The result is empty if the store may really be gone.

@@ -47,6 +47,10 @@ record RecordCatalog(SortedMap<String, RecordCatalog.Extent> extents) {
     long endPage() {
       return (long) firstPage + pages;
     }
+
+    private String text() {
+      return Long.toHexString(id) + " " + stamp + " " + firstPage + " " + pages;
+    }
   }
 
   /**
@@ -89,17 +93,7 @@ record RecordCatalog(SortedMap<String, RecordCatalog.Extent> extents) {
 
   byte[] encode() {
     Fields fields = new Fields();
-    extents.forEach(
-        (name, it) ->
-            fields.put(
-                "record",
-                String.join(
-                    " ",
-                    name,
-                    Long.toHexString(it.id()),
-                    "" + it.stamp(),
-                    "" + it.firstPage(),
-                    "" + it.pages())));
+    extents.forEach((name, extent) -> fields.put("record", name + " " + extent.text()));
     return KIND.encode(fields);
   }
 

@@ -44,18 +44,17 @@ public final class LocalDirectoriesCheck {
     }
     List<String> missing = unnamed(host, config, leaseDirectory, images(host));
     if (!missing.isEmpty()) {
-      findings.add(
-          Topic.LEASES
-              .warning(
-                  "the disks in %s look local, but their guests start and run only with the lease store"
-                      .formatted(String.join(", ", missing)),
-                  "if no other host can reach those files: leasehold setup %s %s"
-                      .formatted(
-                          missing.stream()
-                              .map(it -> "--local " + ShellWord.of(it))
-                              .collect(Collectors.joining(" ")),
-                          ShellWord.of(leaseDirectory)))
-              .withSeverity(Severity.NOTICE));
+      String cause =
+          "the disks in %s look local, but their guests start and run only with the lease store"
+              .formatted(String.join(", ", missing));
+      String options =
+          missing.stream()
+              .map(it -> "--local " + ShellWord.of(it))
+              .collect(Collectors.joining(" "));
+      String remedy =
+          "if no other host can reach those files: leasehold setup %s %s"
+              .formatted(options, ShellWord.of(leaseDirectory));
+      findings.add(Topic.LEASES.warning(cause, remedy).withSeverity(Severity.NOTICE));
     }
     return findings;
   }

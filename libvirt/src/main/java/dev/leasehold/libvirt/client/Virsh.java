@@ -71,27 +71,7 @@ public final class Virsh implements Libvirt {
 
   @Override
   public Subscription subscribe(Listener listener) {
-    return VirshEvents.start(
-        virsh,
-        daemon,
-        mark,
-        new Listener() {
-          @Override
-          public void availability(Availability now) {
-            availability = now;
-            listener.availability(now);
-          }
-
-          @Override
-          public void refused(String error) {
-            listener.refused(error);
-          }
-
-          @Override
-          public void event(String guest, LifecycleEvent event) {
-            listener.event(guest, event);
-          }
-        });
+    return VirshEvents.start(virsh, daemon, mark, listener, now -> availability = now);
   }
 
   // ---- questions ----

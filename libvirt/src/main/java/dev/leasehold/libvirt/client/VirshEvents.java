@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -43,6 +44,7 @@ final class VirshEvents implements Libvirt.Subscription {
   private final List<String> command;
   private final LibvirtDaemon daemon;
   private final Libvirt.Listener listener;
+  private final Consumer<Availability> onChange;
 
   /**
    * A file that tells the next daemon that libvirt was connected, so that a libvirt which is gone
@@ -56,12 +58,17 @@ final class VirshEvents implements Libvirt.Subscription {
   private boolean wasConnected;
 
   private VirshEvents(
-      List<String> virsh, LibvirtDaemon daemon, Optional<Path> mark, Libvirt.Listener listener) {
+      List<String> virsh,
+      LibvirtDaemon daemon,
+      Optional<Path> mark,
+      Libvirt.Listener listener,
+      Consumer<Availability> onChange) {
     this.command =
         Stream.of(VirshProcess.BOUND_TO_THREAD, virsh, LISTEN).flatMap(List::stream).toList();
     this.daemon = daemon;
     this.mark = mark;
     this.listener = listener;
+    this.onChange = onChange;
     this.wasConnected = mark.filter(Files::exists).isPresent();
   }
 
@@ -70,10 +77,15 @@ final class VirshEvents implements Libvirt.Subscription {
    * that no call starts a libvirt that was stopped.
    *
    * @param virsh the command line of virsh, with its URI
+   * @param onChange learns each new availability before the listener does
    */
   static VirshEvents start(
-      List<String> virsh, LibvirtDaemon daemon, Optional<Path> mark, Libvirt.Listener listener) {
-    VirshEvents events = new VirshEvents(virsh, daemon, mark, listener);
+      List<String> virsh,
+      LibvirtDaemon daemon,
+      Optional<Path> mark,
+      Libvirt.Listener listener,
+      Consumer<Availability> onChange) {
+    VirshEvents events = new VirshEvents(virsh, daemon, mark, listener, onChange);
     events.report(daemon.presence());
     Threads.start("leasehold-libvirt", events::keepConnected);
     return events;
@@ -114,6 +126,7 @@ final class VirshEvents implements Libvirt.Subscription {
   private synchronized void report(Availability now) {
     if (!is(now) && !closed) {
       reported = Optional.of(now);
+      onChange.accept(now);
       listener.availability(now);
     }
   }

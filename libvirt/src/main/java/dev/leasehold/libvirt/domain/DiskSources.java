@@ -123,20 +123,18 @@ record DiskSources(Path pools) {
    * <hostdev>}, or a volume of an iSCSI pool whose definition cannot be read.
    */
   Optional<String> unidentified(XmlElement disk) {
-    return disk.first("source")
-        .flatMap(
-            source ->
-                switch (disk.attribute("type")) {
-                  case "vhostuser" -> Optional.of(source.attribute("path"));
-                  case "vhostvdpa" -> Optional.of(source.attribute("dev"));
-                  case "scsi_host" -> Optional.of(VHOST_TARGETS + source.attribute("wwpn"));
-                  case "scsi" ->
-                      source
-                          .first("adapter")
-                          .map(it -> SCSI_HOSTS + it.attribute("name").replace("scsi_", ""));
-                  default ->
-                      DomainXml.volume(disk).filter(_ -> isDirect(source) && name(disk).isEmpty());
-                });
+    return disk.first("source").flatMap(source -> unidentified(disk, source));
+  }
+
+  private Optional<String> unidentified(XmlElement disk, XmlElement source) {
+    return switch (disk.attribute("type")) {
+      case "vhostuser" -> Optional.of(source.attribute("path"));
+      case "vhostvdpa" -> Optional.of(source.attribute("dev"));
+      case "scsi_host" -> Optional.of(VHOST_TARGETS + source.attribute("wwpn"));
+      case "scsi" ->
+          source.first("adapter").map(it -> SCSI_HOSTS + it.attribute("name").replace("scsi_", ""));
+      default -> DomainXml.volume(disk).filter(_ -> isDirect(source) && name(disk).isEmpty());
+    };
   }
 
   /** The path of the {@code <source>} directly inside an element, if it has a path. */
@@ -145,31 +143,21 @@ record DiskSources(Path pools) {
       // The disk's character device leads to storage that only the driver knows.
       return Optional.empty();
     }
-    return image
-        .first("source")
-        .flatMap(
-            source ->
-                Stream.of("file", "dev", "dir")
-                    .map(source::attribute)
-                    .filter(path -> !path.isEmpty())
-                    .findFirst()
-                    .or(() -> volume(source)));
+    return Stream.of("file", "dev", "dir")
+        .map(key -> image.attributeOf("source", key))
+        .filter(path -> !path.isEmpty())
+        .findFirst()
+        .or(() -> image.first("source").flatMap(this::volume));
   }
 
   /** Names a network image with its servers, but without the ports that libvirt fills in. */
   static Optional<String> server(XmlElement image) {
-    return image
-        .first("source")
-        .filter(_ -> image.is("type", "network"))
-        .map(
-            source ->
-                source.attribute("protocol")
-                    + ":"
-                    + source.attribute("name")
-                    + source
-                        .all("host")
-                        .map(it -> it.attribute("name") + it.attribute("socket"))
-                        .toList());
+    Optional<XmlElement> source = image.first("source").filter(_ -> image.is("type", "network"));
+    return source.map(it -> it.attribute("protocol") + ":" + it.attribute("name") + hostsOf(it));
+  }
+
+  private static List<String> hostsOf(XmlElement source) {
+    return source.all("host").map(it -> it.attribute("name") + it.attribute("socket")).toList();
   }
 
   private Optional<String> volume(XmlElement source) {
@@ -182,10 +170,8 @@ record DiskSources(Path pools) {
 
   /** The name {@code POOL/VOLUME} of a disk that has a path which only libvirt knows. */
   Optional<String> unresolved(XmlElement disk) {
-    return disk.first("source")
-        .filter(source -> !source.attribute("volume").isEmpty() && !isDirect(source))
-        .filter(_ -> name(disk).isEmpty())
-        .map(source -> source.attribute("pool") + "/" + source.attribute("volume"));
+    boolean isDirect = disk.first("source").filter(DiskSources::isDirect).isPresent();
+    return DomainXml.volume(disk).filter(_ -> !isDirect && name(disk).isEmpty());
   }
 
   /** The definition of the pool of a disk that is a volume. */

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.UUID;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -55,9 +56,6 @@ public record Domain(
       Pattern.compile(".*/libguestfs\\w{6}/overlay\\d+\\.qcow2");
 
   private static final Pattern LIBGUESTFS_APPLIANCE = Pattern.compile("guestfs-[a-z0-9]{16}");
-
-  /** The elements of a definition whose content libvirt does not interpret. */
-  private static final Set<String> FREE_TEXT = Set.of("title", "description", "metadata");
 
   /** The directory in which libvirt keeps the states of emulated TPMs. */
   private static final Path TPM_STATES = Path.of("/var/lib/libvirt/swtpm");
@@ -219,20 +217,17 @@ public record Domain(
    * not do, because libvirt keeps adding elements with paths.
    */
   private static List<String> paths(XmlElement domain, DiskSources sources) {
-    return domain.children().stream()
-        .filter(part -> !FREE_TEXT.contains(part.name()))
-        .flatMap(XmlElement::withDescendants)
-        .flatMap(
-            element ->
-                Stream.concat(
-                    sources.path(element).stream(),
-                    Stream.concat(
-                            element.attributes().values().stream(),
-                            Stream.of(element.text().strip()))
-                        .filter(value -> value.startsWith("/"))))
-        .distinct()
-        .sorted()
-        .toList();
+    Set<String> paths = new TreeSet<>();
+    // libvirt does not interpret the content of these three elements.
+    for (XmlElement part : domain.without("title", "description", "metadata").children()) {
+      for (XmlElement element : part.withDescendants().toList()) {
+        sources.path(element).ifPresent(paths::add);
+        Stream.concat(element.attributes().values().stream(), Stream.of(element.text().strip()))
+            .filter(value -> value.startsWith("/"))
+            .forEach(paths::add);
+      }
+    }
+    return List.copyOf(paths);
   }
 
   private static Optional<String> ownUser(XmlElement domain) {

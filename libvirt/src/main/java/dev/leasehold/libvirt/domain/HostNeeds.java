@@ -88,13 +88,8 @@ public record HostNeeds(
     return domain
         .without("name", "uuid", "title", "description", "metadata", "genid", "sysinfo")
         .changing("os", os -> os.without("smbios", "nvram"))
-        .changing(
-            "devices",
-            devices ->
-                devices
-                    .without("disk")
-                    .changing("tpm", HostNeeds::withoutStatePath)
-                    .changing("interface", card -> card.without("mac")))
+        .changing("devices", it -> it.without("disk").changing("tpm", HostNeeds::withoutStatePath))
+        .changing("devices", it -> it.changing("interface", card -> card.without("mac")))
         .toXml()
         .intern();
   }
@@ -115,7 +110,7 @@ public record HostNeeds(
             each(Kind.SECRET, parts.stream().map(HostNeeds::secret)),
             each(Kind.POOL, named(parts, "source").map(source -> source.attribute("pool"))),
             each(Kind.PROGRAM, Domain.emulatedTpms(domain).map(_ -> "swtpm")),
-            each(Kind.PORT, domain.all("devices", "graphics").flatMap(HostNeeds::fixedPorts)),
+            each(Kind.PORT, domain.all("devices", "graphics").flatMap(DomainXml::fixedPortsOf)),
             highest(
                 Kind.PROCESSOR,
                 Stream.concat(domain.all("vcpu"), domain.childrenOf("cputune")),
@@ -141,18 +136,13 @@ public record HostNeeds(
   }
 
   private static Stream<Need> ofInterface(XmlElement device) {
+    Stream<XmlElement> unmanaged = device.all("target").filter(it -> it.is("managed", "no"));
     Stream<Need> source =
         switch (device.attribute("type")) {
           case "network" -> each(Kind.NETWORK, attributes(device, "source", "network"));
           case "bridge" -> each(Kind.INTERFACE, attributes(device, "source", "bridge"));
           case "direct" -> each(Kind.INTERFACE, attributes(device, "source", "dev"));
-          case "ethernet" ->
-              each(
-                  Kind.INTERFACE,
-                  device
-                      .all("target")
-                      .filter(target -> target.is("managed", "no"))
-                      .map(target -> target.attribute("dev")));
+          case "ethernet" -> each(Kind.INTERFACE, unmanaged.map(target -> target.attribute("dev")));
           default ->
               each(Kind.PROGRAM, attributes(device, "backend", "type").filter("passt"::equals));
         };
@@ -171,10 +161,6 @@ public record HostNeeds(
       return "";
     }
     return part.attribute("uuid").isEmpty() ? part.attribute("usage") : part.attribute("uuid");
-  }
-
-  private static Stream<String> fixedPorts(XmlElement display) {
-    return DomainXml.fixedPortKeys(display).map(display::attribute);
   }
 
   /** The highest number in sets such as {@code 0-7,^3}. */

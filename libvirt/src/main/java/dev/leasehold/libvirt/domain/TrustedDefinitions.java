@@ -105,18 +105,16 @@ public final class TrustedDefinitions {
    */
   private XmlElement withRootsParts(XmlElement claimed) {
     XmlElement source = trusted.stream().findFirst().orElse(claimed.without(_ -> true));
-    return claimed
-        .withChildren(
-            Stream.concat(
-                claimed.without(TrustedDefinitions::isRootsSetting).children().stream(),
-                source.children().stream().filter(TrustedDefinitions::isRootsSetting)))
-        .changing(
-            "devices",
-            devices ->
-                devices.withChildren(
-                    Stream.concat(
-                        source.all("devices", "emulator"),
-                        devices.without("emulator").children().stream())));
+    Stream<XmlElement> parts =
+        Stream.concat(
+            claimed.without(TrustedDefinitions::isRootsSetting).children().stream(),
+            source.children().stream().filter(TrustedDefinitions::isRootsSetting));
+    return claimed.withChildren(parts).changing("devices", it -> withEmulatorOf(source, it));
+  }
+
+  private static XmlElement withEmulatorOf(XmlElement source, XmlElement devices) {
+    Stream<XmlElement> others = devices.without("emulator").children().stream();
+    return devices.withChildren(Stream.concat(source.all("devices", "emulator"), others));
   }
 
   /**
@@ -156,15 +154,12 @@ public final class TrustedDefinitions {
     Stream<XmlElement> parts =
         domain.children().stream()
             .map(it -> hasPrefix(it) || it.name().equals("metadata") ? it : it.unambiguous());
-    return new DomainXml(domain.withChildren(parts))
-        .withoutAllocations()
-        .root()
-        .changing(
-            "seclabel",
-            label ->
-                label.without(
-                    it ->
-                        it.name().equals("imagelabel")
-                            || (it.name().equals("label") && label.is("type", "dynamic"))));
+    XmlElement plain = new DomainXml(domain.withChildren(parts)).withoutAllocations().root();
+    return plain.changing(
+        "seclabel",
+        it ->
+            it.is("type", "dynamic")
+                ? it.without("imagelabel", "label")
+                : it.without("imagelabel"));
   }
 }

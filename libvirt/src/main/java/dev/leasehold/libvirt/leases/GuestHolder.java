@@ -555,18 +555,15 @@ final class GuestHolder {
       history.requireFreshManagedSave(needs, leases);
       mayBeRestored = false;
     }
+    List<Wanted> wanted =
+        needs.listed().values().stream().filter(it -> !it.shared() || it.equals(asked)).toList();
     StoreWaits.Change take =
-        isRepeated ->
-            leases.take(
-                needs.listed().values().stream()
-                    .filter(it -> !it.shared() || it.equals(asked))
-                    .toList(),
-                waiting(
-                        isRepeated && status.is(Operation.MIGRATION_IN)
-                            ? this::requireSource
-                            : staleProcessCheck(needs))
-                    .waitingForSameGuest(maxWait(needs))
-                    .withShareEnough(migration.isHeld()));
+        isRepeated -> {
+          boolean needsSource = isRepeated && status.is(Operation.MIGRATION_IN);
+          Check check = needsSource ? this::requireSource : staleProcessCheck(needs);
+          Terms terms = waiting(check).waitingForSameGuest(maxWait(needs));
+          leases.take(wanted, terms.withShareEnough(migration.isHeld()));
+        };
     if (status.migrates()) {
       // A refusal would not help the guest, because the other host needs the storage, too.
       held.waits().throughOutage(take, this::alive);

@@ -36,7 +36,6 @@ final class GuestHolders {
   private final GuestServices services;
   private final LeaseManager manager;
   private final DiskLeases.World world;
-
   private final Consumer<GuestHolder> follow;
   private final Map<Integer, GuestHolder> byPid = new HashMap<>();
   private final Map<UUID, Inheritance> inheritances = new ConcurrentHashMap<>();
@@ -51,7 +50,6 @@ final class GuestHolders {
     this.services = services;
     this.manager = services.manager();
     this.world = services.world();
-
     this.follow = follow;
   }
 

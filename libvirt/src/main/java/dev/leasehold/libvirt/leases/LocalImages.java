@@ -40,15 +40,11 @@ final class LocalImages {
     exposed.removeAll(local);
     for (Wanted.Key key : exposed) {
       if (key instanceof Wanted.DiskKey(String path)) {
-        services
-            .log()
-            .diskShared(
-                held.guest(),
-                "disk %s of guest %s is no longer local, because it is %s; the guest takes the cluster's lease, and now depends on the lease store"
-                    .formatted(
-                        path,
-                        held.guest().name(),
-                        disks.exposure(path).orElse("outside of local_directories")));
+        String why = disks.exposure(path).orElse("outside of local_directories");
+        String message =
+            "disk %s of guest %s is no longer local, because it is %s; the guest takes the cluster's lease, and now depends on the lease store"
+                .formatted(path, held.guest().name(), why);
+        services.log().diskShared(held.guest(), message);
       }
     }
     // A process that has leases for its local images keeps them, because its record names them.
@@ -81,16 +77,14 @@ final class LocalImages {
 
   /** Locks those of these images that a local guest may use, also under another path. */
   void lock(Collection<Wanted> images) throws LeaseFailure {
-    List<Wanted> own =
-        images.stream()
-            .filter(
-                it ->
-                    it.key() instanceof Wanted.DiskKey(String path)
-                        && disks.mayBeOfLocalGuest(path))
-            .toList();
+    List<Wanted> own = images.stream().filter(this::mayBeOfLocalGuest).toList();
     if (!own.isEmpty()) {
       services.localLocks().lock(held.guest(), isAlive, own);
     }
+  }
+
+  private boolean mayBeOfLocalGuest(Wanted image) {
+    return image.key() instanceof Wanted.DiskKey(String path) && disks.mayBeOfLocalGuest(path);
   }
 
   /** Unlocks the images that the guest no longer needs. */

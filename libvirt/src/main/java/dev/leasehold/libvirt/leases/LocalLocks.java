@@ -4,6 +4,7 @@ package dev.leasehold.libvirt.leases;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
@@ -76,15 +77,13 @@ final class LocalLocks {
     Map<Guest, Set<Wanted>> users = new HashMap<>();
     grants.forEach((user, grant) -> users.put(user, new HashSet<>(grant.images().keySet())));
     for (String name : LibvirtFiles.names(statusFiles)) {
-      DomainStatus.read(statusFiles, name)
-          .filter(DomainStatus::hasProcess)
-          .ifPresent(
-              status ->
-                  users
-                      .computeIfAbsent(
-                          new Guest(status.domain().uuid(), name, status.pid()),
-                          _ -> new HashSet<>())
-                      .addAll(planner.wanted(status).values()));
+      Optional<DomainStatus> status = DomainStatus.read(statusFiles, name);
+      if (status.filter(DomainStatus::hasProcess).isPresent()) {
+        Guest user = new Guest(status.get().domain().uuid(), name, status.get().pid());
+        users
+            .computeIfAbsent(user, _ -> new HashSet<>())
+            .addAll(planner.wanted(status.get()).values());
+      }
     }
     Object file = disks.identityOf(path);
     Predicate<Wanted> conflicts =
@@ -106,14 +105,11 @@ final class LocalLocks {
    */
   private Optional<String> command(String path, boolean isShared) {
     String name = disks.leaseName(path);
-    return manager
-        .leases()
-        .snapshot()
-        .holdersOf(
-            it ->
-                it.where().id().resource().toString().equals(name)
-                    && !(isShared && it.mode() == HoldMode.SHARED))
-        .stream()
+    Predicate<LeaseSnapshot> conflicts =
+        it ->
+            it.where().id().resource().toString().equals(name)
+                && !(isShared && it.mode() == HoldMode.SHARED);
+    return manager.leases().snapshot().holdersOf(conflicts).stream()
         .filter(it -> it.label().guestUuid().isEmpty())
         .map(it -> "a command (pid %d)".formatted(it.process().pid()))
         .findFirst();

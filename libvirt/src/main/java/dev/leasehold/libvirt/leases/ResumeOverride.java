@@ -31,14 +31,9 @@ public final class ResumeOverride {
 
   /** Permits the resume of a guest's process for as long as the process {@code command} lives. */
   public void grant(Guest guest, ProcessId command) throws IOException {
-    records.replace(
-        guest.uuid().toString(),
-        KIND.encode(
-            new Fields()
-                .put("boot", processes.bootId())
-                .put("pid", guest.pid())
-                .put("command", command.pid())
-                .put("command_start", command.startTicks())));
+    Fields fields = new Fields().put("boot", processes.bootId()).put("pid", guest.pid());
+    fields.put("command", command.pid()).put("command_start", command.startTicks());
+    records.replace(guest.uuid().toString(), KIND.encode(fields));
   }
 
   /** Removes the permission for a guest, if there is one. */

@@ -12,6 +12,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
@@ -46,17 +47,12 @@ final class NativeFunction {
   @SuppressWarnings("restricted") // this is the only package with native calls
   private static MethodHandle link(String name) {
     Linker linker = Linker.nativeLinker();
-    MemorySegment address =
-        linker
-            .defaultLookup()
-            .find(name)
-            .orElseThrow(
-                () ->
-                    new UnsupportedOperationException(
-                        "the C library has no function "
-                            + name
-                            + ": glibc 2.31 or later is needed"));
-    return linker.downcallHandle(address, SHAPE, Linker.Option.captureCallState("errno"));
+    Optional<MemorySegment> address = linker.defaultLookup().find(name);
+    if (address.isEmpty()) {
+      throw new UnsupportedOperationException(
+          "the C library has no function " + name + ": glibc 2.31 or later is needed");
+    }
+    return linker.downcallHandle(address.get(), SHAPE, Linker.Option.captureCallState("errno"));
   }
 
   /** Calls a function that returns an int. */

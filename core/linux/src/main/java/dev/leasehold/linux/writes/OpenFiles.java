@@ -14,7 +14,6 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -307,10 +306,5 @@ record OpenFiles(
    */
   boolean wouldShow(OpenFile file) {
     return file.mount().isEmpty() || fileSystems.contains(file.device());
-  }
-
-  /** The open files, without duplicates. */
-  List<OpenFile> distinct() {
-    return new ArrayList<>(Set.copyOf(files.values()));
   }
 }

@@ -209,7 +209,7 @@ public final class Writer implements AutoCloseable {
 
   /** Records the files that the process has open for writing now. */
   void note(OpenFiles found) {
-    Set<OpenFile> now = Set.copyOf(found.distinct());
+    Set<OpenFile> now = Set.copyOf(found.files().values());
     synchronized (owner) {
       if (closed) {
         return;
