@@ -56,6 +56,8 @@ class DocumentsTest {
           "scp",
           "printf",
           "mkdir",
+          "mount",
+          "ls",
           "modprobe",
           "btrfs",
           "zfs",

@@ -43,7 +43,8 @@ class TutorialRuns {
     return String.join("\n", block.lines());
   }
 
-  private static void assertSays(String said, String like) {
+  /** Asserts that an output has the text of a page, apart from its ids and times. */
+  static void assertSays(String said, String like) {
     String pattern =
         java.util.regex.Pattern.quote(like)
             .replaceAll("(pid|host id) \\d+", "\\\\E$1 \\\\d+\\\\Q")

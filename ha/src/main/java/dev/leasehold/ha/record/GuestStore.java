@@ -51,11 +51,11 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 
 /**
- * The records for failover in the lease store (docs/guide/high-availability.md, "What is kept").
- * libvirt starts the definitions in them as root, so each record is encrypted and authenticated
- * with the cluster key ({@link SealedFiles}). A file of a guest has its record as the head and its
- * {@link GuestArchive} as the body. {@link RecordWriter} gives each such file one writer, and
- * {@link RecordReader} finds the newest.
+ * The records for failover in the lease store (docs/reference/state.md). libvirt starts the
+ * definitions in them as root, so each record is encrypted and authenticated with the cluster key
+ * ({@link SealedFiles}). A file of a guest has its record as the head and its {@link GuestArchive}
+ * as the body. {@link RecordWriter} gives each such file one writer, and {@link RecordReader} finds
+ * the newest.
  *
  * <p>A record is refused if its seal is wrong, or if a newer one was seen. A refused record counts
  * as missing, except that a policy stays as this host has seen it last. A host that cannot update

@@ -29,6 +29,7 @@ class ScenariosTest {
   private static final Path DIRECTORY =
       Path.of(System.getProperty("leasehold.scenarios", "scenarios"));
   private static final Path MANUAL = DIRECTORY.resolve("../../../docs/guide/high-availability.md");
+  private static final Path DIAGRAM = DIRECTORY.resolve("../../../docs/internals/overview.md");
   private static final Pattern ARROW = Pattern.compile(" +(\\w+) --> (\\w+)(:.*)?");
   private static final Pattern LEFT_OUT =
       Pattern.compile(".* -> (running|stopped|deleted|active|unknown)|(unknown|active) -> .*");
@@ -83,7 +84,7 @@ class ScenariosTest {
     List<String> made =
         played().values().stream().flatMap(it -> it.transitions().stream()).distinct().toList();
     List<String> drawn =
-        Files.readAllLines(MANUAL).stream()
+        Files.readAllLines(DIAGRAM).stream()
             .map(ARROW::matcher)
             .filter(Matcher::matches)
             .map(it -> (it.group(1) + " -> " + it.group(2)).replace('_', ' '))
