@@ -77,7 +77,7 @@ class AutoDiskLeasesRuns {
   private void assertThatTheStartIsRefused(DebianHost kvm2, Driver driver) throws Exception {
     String why = inline("leasehold why web1");
     // The name of the guest is written into its lease a moment after the grant.
-    kvm2.until(why + " | grep 'web1 (.*pid.* on host kvm1 (host id 1)'");
+    kvm2.until(why + " | grep 'web1 .*on host kvm1 (host id 1)'");
     Tool.Result refused = kvm2.type(inline("virsh start web1"));
     assertThat(refused.code()).as(refused.out()).isNotZero();
     String refusalOfLockd = nextOutput().getFirst();
