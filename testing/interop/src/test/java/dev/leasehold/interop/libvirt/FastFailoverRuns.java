@@ -95,7 +95,9 @@ class FastFailoverRuns {
           LONG,
           () ->
               System.nanoTime() > settled
-                  && status(lab, host).contains("without a promise for 16 s"));
+                  && lab.leasehold(host, "status", "--all", "--no-wait")
+                      .output()
+                      .contains("without a promise for 16 s"));
     }
   }
 }
