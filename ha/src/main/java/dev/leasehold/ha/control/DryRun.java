@@ -60,8 +60,10 @@ final class DryRun extends Operation {
       }
     }
     if (job.request().kind() != Request.Kind.DRAIN) {
-      return Optional.of(Code.HAS_LEFT.of(controller().name(), here()))
-          .filter(_ -> guests.isEmpty());
+      boolean isOfOneGuest = !uuid.equals(Request.ALL_GUESTS);
+      return isOfOneGuest && guests.isEmpty()
+          ? Optional.of(Code.HAS_LEFT.of(controller().name(), here()))
+          : Optional.empty();
     }
     return Optional.of(
         staying.isEmpty()

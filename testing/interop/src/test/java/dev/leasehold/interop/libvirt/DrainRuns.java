@@ -556,7 +556,9 @@ class DrainRuns {
     assertThat(lab.leasehold("b", "retire", "laba", "--force").succeeded().output())
         .contains("Host laba is retired", "leasehold key new --stolen");
     lab.leasehold("b", "guests", "off", "--forget").succeeded();
-    await("status names no laba", () -> !status(lab, "b").contains("laba"));
+    await(
+        "status names laba only in incidents that are over",
+        () -> !status(lab, "b").replaceAll("(?m)^over .*\\n.*\\n", "").contains("laba"));
     assertThat(lab.leasehold("b", "status", "--all").output())
         .doesNotContainPattern("(?m)^([0-9]+ .*)?laba");
     for (String command : List.of("key", "settings", "check")) {
