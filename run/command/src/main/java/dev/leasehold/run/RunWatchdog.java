@@ -11,7 +11,6 @@ import dev.leasehold.run.local.RunRecord.Peer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
-import org.junit.jupiter.api.Test;
 
 /**
  * The watchdog that resets this host when a run has lost its leases and its command could still
