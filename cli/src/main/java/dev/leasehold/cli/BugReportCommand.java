@@ -19,6 +19,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
+import java.util.StringJoiner;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -86,10 +87,7 @@ final class BugReportCommand extends Subcommand {
 
   @Override
   public int run(Terminal terminal) throws Failure {
-    if (!OwnDirectory.isRoot()) {
-      throw new Failure(
-          ExitCode.NO_PERMISSION, "only root can collect a bug report\nRun this with sudo.");
-    }
+    OwnDirectory.requireRoot("collect a bug report");
     for (String command : OWN_COMMANDS) {
       printSection(terminal, "leasehold " + command, () -> outputOfOwn(command));
     }
@@ -133,13 +131,12 @@ final class BugReportCommand extends Subcommand {
    */
   static String settingsIn(Path file) {
     try {
-      return ConfFile.readOrEmpty(file).settings().stream()
-          .map(
-              it ->
-                  it.key()
-                      + " = "
-                      + (PUBLIC_KEYS.contains(it.key()) ? it.value().shown() : OMITTED))
-          .collect(Collectors.joining("\n"));
+      StringJoiner lines = new StringJoiner("\n");
+      for (var setting : ConfFile.readOrEmpty(file).settings()) {
+        boolean isPublic = PUBLIC_KEYS.contains(setting.key());
+        lines.add(setting.key() + " = " + (isPublic ? setting.value().shown() : OMITTED));
+      }
+      return lines.toString();
     } catch (ConfException e) {
       return e.message();
     }

@@ -7,6 +7,7 @@ import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
+import dev.leasehold.run.WatchdogFire;
 
 /**
  * Applies the keys of leasehold.conf that concern the daemon itself. A key that is not set there
@@ -18,9 +19,16 @@ final class LeaseOptions {
 
   static void apply(ConfigFiles files, DaemonOptions.Builder options) {
     LeaseholdConfig leases = files.config();
+    DaemonOptions sanlockConf = options.build();
+    int ofFiles = WatchdogFire.of(files.withoutClusterSettings(), sanlockConf);
+    // Hosts that publish no watchdog timeout, such as those with sanlock's daemon, know nothing of
+    // the cluster's settings or of fast failover. So they are assumed to have the longest timeout
+    // in this host's own files, and at least the default.
+    int longest = Math.max(ofFiles, sanlockConf.watchdogFireTimeout());
     options.put(
-        DaemonOption.UNPUBLISHED_FIRE_TIMEOUT, unpublishedFireTimeout(files, options.build()));
-    options.put(DaemonOption.FILES_FIRE_TIMEOUT, filesFireTimeout(files, options.build()));
+        DaemonOption.UNPUBLISHED_FIRE_TIMEOUT,
+        Math.max(longest, HostRecord.UNPUBLISHED_FIRE_TIMEOUT));
+    options.put(DaemonOption.FILES_FIRE_TIMEOUT, ofFiles);
     if (files.place(Key.WATCHDOG_FIRE_TIMEOUT).isPresent()) {
       options.put(DaemonOption.WATCHDOG_FIRE_TIMEOUT, leases.watchdogFireTimeout());
     }
@@ -51,27 +59,5 @@ final class LeaseOptions {
       }
       case NONE -> options.put(DaemonOption.WATCHDOG_OFF, "watchdog = \"none\"");
     }
-  }
-
-  /**
-   * Returns the watchdog timeout in seconds that is assumed for hosts that publish none, such as
-   * those with sanlock's daemon. Such hosts know nothing of the cluster's settings or of fast
-   * failover, so the value is the longest that this host's own files have, and at least the
-   * default.
-   */
-  private static int unpublishedFireTimeout(ConfigFiles files, DaemonOptions sanlockConf) {
-    int longest = Math.max(filesFireTimeout(files, sanlockConf), sanlockConf.watchdogFireTimeout());
-    return Math.max(longest, HostRecord.UNPUBLISHED_FIRE_TIMEOUT);
-  }
-
-  /**
-   * Returns the watchdog timeout in seconds that this host's files set, ignoring the cluster's
-   * setting.
-   */
-  private static int filesFireTimeout(ConfigFiles files, DaemonOptions sanlockConf) {
-    ConfigFiles own = files.withoutClusterSettings();
-    return own.place(Key.WATCHDOG_FIRE_TIMEOUT).isPresent()
-        ? own.config().watchdogFireTimeout()
-        : sanlockConf.watchdogFireTimeout();
   }
 }

@@ -138,22 +138,17 @@ public final class Main {
 
   private static String groupedCommands(Help help) {
     StringBuilder text = new StringBuilder();
-    groups()
-        .forEach(
-            (heading, commands) -> {
-              Map<String, Help> group = new LinkedHashMap<>(help.subcommands());
-              group.keySet().retainAll(commands.stream().map(Subcommand::commandName).toList());
-              text.append('\n').append(heading).append(":\n").append(help.commandList(group));
-            });
+    for (Map.Entry<String, List<Subcommand>> group : groups().entrySet()) {
+      Map<String, Help> listed = new LinkedHashMap<>(help.subcommands());
+      listed.keySet().retainAll(group.getValue().stream().map(Subcommand::commandName).toList());
+      text.append('\n').append(group.getKey()).append(":\n").append(help.commandList(listed));
+    }
     return text.toString();
   }
 
   private static List<OtherWriters.GuestProcess> guests() {
     return RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS).stream()
-        .map(
-            guest ->
-                new OtherWriters.GuestProcess(
-                    guest.name(), guest.pid(), guest.disks(), guest.backing()))
+        .map(it -> new OtherWriters.GuestProcess(it.name(), it.pid(), it.disks(), it.backing()))
         .toList();
   }
 

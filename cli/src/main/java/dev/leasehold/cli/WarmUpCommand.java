@@ -4,12 +4,9 @@ package dev.leasehold.cli;
 import dev.leasehold.cli.view.GuestTable;
 import dev.leasehold.cli.view.View;
 import dev.leasehold.cluster.config.ConfException;
-import dev.leasehold.cluster.config.ConfFile;
-import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
-import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.disk.Disk;
@@ -21,6 +18,7 @@ import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.daemon.guard.GuardMain;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.SystemProgram;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.json.ReportJson;
@@ -37,10 +35,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -69,13 +65,6 @@ final class WarmUpCommand extends Subcommand {
       sanlock client shutdown -f 1 -w 1
       """;
 
-  /** A sample of leasehold.conf, which most commands parse when root runs them. */
-  private static final String CONFIGURATION =
-      """
-      disk_lease_dir = "/mnt/share/leases"
-      host_id = 1
-      """;
-
   @Parameters(index = "0", paramLabel = "FILE")
   String disk = "";
 
@@ -97,8 +86,6 @@ final class WarmUpCommand extends Subcommand {
       runReadOnly(quiet, "why", disk);
       passReport(quiet);
     }
-
-    parseConfiguration();
     var _ = SystemProgram.REAL.run("true"); // "check" and "setup" run systemctl.
     daemon.join();
     migration.join();
@@ -121,16 +108,10 @@ final class WarmUpCommand extends Subcommand {
     }
   }
 
-  private static void parseConfiguration() throws Failure {
-    try {
-      ConfFile file = ConfFile.parse("sample", CONFIGURATION.getBytes(StandardCharsets.UTF_8));
-      var _ = ConfigFiles.of(file, ConfFile.empty("empty")).config();
-    } catch (ConfException e) {
-      throw new Failure(ExitCode.INTERNAL, "warm-up: " + e.message(), e);
-    }
-  }
-
-  /** A failure is only reported, because the cache is of use without a migration, too. */
+  /**
+   * Plays a migration, which also parses a leasehold.conf, as most commands of root do. A failure
+   * is only reported, because the cache is of use without a migration, too.
+   */
   private static void migrate(Terminal terminal) {
     try {
       OwnDirectory.make(StateDirectory.path());
@@ -147,17 +128,17 @@ final class WarmUpCommand extends Subcommand {
 
   /** Runs a daemon and its clients in SANLOCK_RUN_DIR; does nothing if that is not set. */
   private static void useDaemon(Terminal quiet) {
-    Optional<String> place = Optional.ofNullable(System.getenv("SANLOCK_RUN_DIR"));
+    String place = System.getenv("SANLOCK_RUN_DIR");
+    if (place == null) {
+      return;
+    }
     // The leases get a subdirectory, apart from the daemon's own files.
-    Path leases = Path.of(place.orElse(""), "leases");
+    Path leases = Path.of(place, "leases");
     try {
-      if (place.isEmpty()) {
-        return;
-      }
       Files.createDirectories(leases);
       Files.createFile(leases.resolve("disk"));
       Files.createFile(leases.resolve(LeaseDirectory.LOCKSPACE));
-      GuardMain.startInThisProcess(Path.of(place.get()).toAbsolutePath());
+      GuardMain.startInThisProcess(Path.of(place).toAbsolutePath());
     } catch (IOException e) {
       quiet.printError("warm-up: " + Reason.of(e));
       return;
@@ -166,7 +147,7 @@ final class WarmUpCommand extends Subcommand {
     String options = " -D -w 0 -L -1 -S -1 -U " + us.uid() + " -G " + us.gid();
     CompletableFuture<Void> daemon = start(() -> use(quiet, "sanlock daemon" + options));
     while (!daemon.isDone() && use(quiet, "sanlock client gets") != 0) {
-      boolean _ = HostPorts.pause().sleep(Duration.ofMillis(200));
+      Threads.sleep(200);
     }
     WITH_DAEMON.replace("DIR", leases.toString()).lines().forEach(line -> use(quiet, line));
     daemon.join();

@@ -125,6 +125,11 @@ public final class Terminal {
     }
   }
 
+  /** Whether the answer to a question that ends in "[y/N]" is a yes. */
+  public static boolean isYes(String answer) {
+    return answer.strip().matches("(?i)y|yes");
+  }
+
   /** Whether {@link #progress} shows anything. */
   public boolean showsProgress() {
     return showsProgress;

@@ -7,7 +7,6 @@ import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import picocli.CommandLine.Option;
@@ -31,12 +30,8 @@ public final class AcceptedRisks {
   public Set<Topic> topics() throws UsageException {
     Set<Topic> accepted = EnumSet.noneOf(Topic.class);
     for (String given : names) {
-      Optional<Topic> named = Topic.named(given);
-      if (named.isEmpty()) {
-        throw new UsageException(
-            "--accept " + given + ": expected one of " + String.join(", ", new Topics()));
-      }
-      accepted.add(named.get());
+      String mistake = "--accept " + given + ": expected one of " + String.join(", ", new Topics());
+      accepted.add(Topic.named(given).orElseThrow(() -> new UsageException(mistake)));
     }
     return accepted;
   }

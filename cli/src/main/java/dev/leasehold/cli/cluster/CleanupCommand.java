@@ -2,7 +2,6 @@
 package dev.leasehold.cli.cluster;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import dev.leasehold.cluster.cleanup.CleanupOptions;
 import dev.leasehold.cluster.cleanup.CleanupReport;
 import dev.leasehold.cluster.cleanup.Item;
@@ -128,20 +127,19 @@ public final class CleanupCommand extends Subcommand {
     String path = Configuration.directory(leaseDir, files);
     LeaseDirectory store = new LeaseDirectory(path, LeaseDirectory.Origin.NAMED);
     CleanupOptions options = new CleanupOptions(age, onlyGone, dryRun);
-    CleanupReport report =
-        new CleanupRun(files, store.address(), options, ioTimeout, terminal).run();
+    CleanupReport report = new CleanupRun(files, store, ioTimeout, terminal).run(options);
     boolean failed = report.count(Outcome.FAILED) > 0;
     if (!json) {
       report.items().stream()
           .filter(item -> verbose || item.outcome() == Outcome.FAILED)
-          .forEach(item -> terminal.print(line(item, options.dryRun())));
+          .forEach(item -> terminal.print(line(item)));
       if (!quiet) {
-        terminal.print(summary(options, report));
+        terminal.print(summary(report));
       }
     }
     List<DeletedGuests.Result> deleted = List.of();
     try {
-      deleted = cleanRecords(WritableGuests.at(store.path(), files.config()), terminal);
+      deleted = cleanRecords(GuestStores.writable(store.path(), files.config()), terminal);
     } catch (ClusterKeyException | AccessDeniedException e) {
       // Leases are cleaned up without the key, too. A host that has it removes the records.
     } catch (IOException e) {
@@ -151,8 +149,7 @@ public final class CleanupCommand extends Subcommand {
       failed = true;
     }
     if (json) {
-      List<DeletedJson> guests = deleted.stream().map(CleanupCommand::json).toList();
-      terminal.print(Json.indented(new CleanupJson(json(store, options, report), guests)));
+      terminal.print(Json.indented(json(path, report, deleted)));
     }
     return (failed ? ExitCode.IO_ERROR : ExitCode.OK).number();
   }
@@ -161,45 +158,35 @@ public final class CleanupCommand extends Subcommand {
   private List<DeletedGuests.Result> cleanRecords(GuestStore store, Terminal terminal)
       throws IOException {
     List<DeletedGuests.Result> results =
-        new DeletedGuests(store, KnownDisks::isGone, CleanupCommand::isDefinedHere)
+        new DeletedGuests(store, KnownDisks::isGone, guest -> GuestFiles.isDefined(guest.uuid()))
             .clean(HostPorts.clock().wallTime(), dryRun);
     if (!json && !quiet) {
       results.stream()
           .filter(it -> it.keepReason().isEmpty() || verbose)
-          .forEach(it -> terminal.print(line(it, dryRun)));
+          .forEach(it -> terminal.print(line(it)));
     }
     return results;
   }
 
-  private static boolean isDefinedHere(GuestRecord guest) {
-    return GuestFiles.isDefined(guest.uuid());
-  }
-
-  private static String line(DeletedGuests.Result result, boolean dryRun) {
+  private String line(DeletedGuests.Result result) {
     String verb = result.keepReason().isPresent() ? "Kept" : dryRun ? "Would remove" : "Removed";
-    return Printable.line(
-            "%s the record of the deleted guest %s (%s)%s."
-                .formatted(
-                    verb,
-                    result.record().guest().name(),
-                    result.record().uuid(),
-                    result.keepReason().map(why -> ": " + why).orElse("")))
-        + "\n";
+    GuestRecord guest = result.record();
+    String why = result.keepReason().map(reason -> ": " + reason).orElse("");
+    String text =
+        "%s the record of the deleted guest %s (%s)%s."
+            .formatted(verb, guest.guest().name(), guest.uuid(), why);
+    return Printable.line(text) + "\n";
   }
 
-  private static String line(Item item, boolean dryRun) {
+  private String line(Item item) {
+    String disk = item.disk().map(path -> "  disk " + path).orElse("");
+    String gone = item.diskState() == Item.DiskState.GONE ? " (does not exist)" : "";
     String message = item.message().isEmpty() ? "" : ": " + item.message();
-    return Printable.line(
-            item.name()
-                + "  "
-                + outcome(item.outcome(), dryRun)
-                + item.disk().map(disk -> "  disk " + disk).orElse("")
-                + (item.diskState() == Item.DiskState.GONE ? " (does not exist)" : "")
-                + message)
+    return Printable.line(item.name() + "  " + outcome(item.outcome()) + disk + gone + message)
         + "\n";
   }
 
-  private static String outcome(Outcome outcome, boolean dryRun) {
+  private String outcome(Outcome outcome) {
     return switch (outcome) {
       case REMOVED -> dryRun ? "would be removed" : "removed";
       case LEFTOVER_REMOVED -> dryRun ? "leftover, would be removed" : "leftover, removed";
@@ -210,10 +197,10 @@ public final class CleanupCommand extends Subcommand {
     };
   }
 
-  private static String summary(CleanupOptions options, CleanupReport report) {
+  private String summary(CleanupReport report) {
     long removed = report.count(Outcome.REMOVED);
     long gone = report.removedWithoutDisk();
-    StringBuilder text = new StringBuilder(options.dryRun() ? "Would remove " : "Removed ");
+    StringBuilder text = new StringBuilder(dryRun ? "Would remove " : "Removed ");
     text.append(removed).append(removed == 1 ? " lease" : " leases");
     if (gone > 0) {
       text.append(" (").append(gone).append(" of disks that do not exist any more)");
@@ -233,19 +220,19 @@ public final class CleanupCommand extends Subcommand {
     }
   }
 
-  private static StoreJson json(
-      LeaseDirectory store, CleanupOptions options, CleanupReport report) {
+  private CleanupJson json(String store, CleanupReport report, List<DeletedGuests.Result> deleted) {
     Map<String, Number> counts = new LinkedHashMap<>();
     for (Outcome outcome : Outcome.values()) {
       counts.put(outcome.name().toLowerCase(Locale.ROOT), report.count(outcome));
     }
-    return new StoreJson(
-        store.path(),
-        options.dryRun(),
+    return new CleanupJson(
+        store,
+        dryRun,
         counts,
         report.removedWithoutDisk(),
         report.bytesFreed(),
-        report.items().stream().map(CleanupCommand::json).toList());
+        report.items().stream().map(CleanupCommand::json).toList(),
+        deleted.stream().map(CleanupCommand::json).toList());
   }
 
   private static DeletedJson json(DeletedGuests.Result result) {
@@ -267,16 +254,13 @@ public final class CleanupCommand extends Subcommand {
   }
 
   record CleanupJson(
-      @JsonUnwrapped StoreJson store,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<DeletedJson> deletedGuests) {}
-
-  record StoreJson(
       String leaseDir,
       boolean dryRun,
       Map<String, Number> counts,
       long removedWithoutDisk,
       long bytesFreed,
-      List<FileJson> files) {}
+      List<FileJson> files,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<DeletedJson> deletedGuests) {}
 
   record DeletedJson(String name, UUID uuid, Outcome outcome, Optional<String> words) {}
 

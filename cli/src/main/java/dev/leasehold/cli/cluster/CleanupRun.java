@@ -6,20 +6,16 @@ import dev.leasehold.cluster.cleanup.CleanupOptions;
 import dev.leasehold.cluster.cleanup.CleanupReport;
 import dev.leasehold.cluster.cleanup.KnownDisks;
 import dev.leasehold.cluster.config.ConfigFiles;
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Faults;
-import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.record.GuestRecord;
-import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.Reason;
@@ -37,8 +33,12 @@ import java.util.Set;
 import java.util.function.IntConsumer;
 import java.util.stream.Collectors;
 
-/** The cleanup of one store, with its progress on the terminal. */
-final class CleanupRun {
+/**
+ * The cleanup of one store, with its progress on the terminal.
+ *
+ * @param ioTimeout in seconds
+ */
+record CleanupRun(ConfigFiles files, LeaseDirectory directory, int ioTimeout, Terminal terminal) {
   /**
    * The number of leases that are acquired in parallel through a daemon. sanlock's daemon has eight
    * threads for acquisitions; ours has no such limit.
@@ -51,37 +51,17 @@ final class CleanupRun {
           + ", which the daemon creates when it starts. If no host uses this directory any more,"
           + " its leases may be removed like any other files.";
 
-  private final ConfigFiles files;
-  private final LeaseDirectory directory;
-  private final int ioTimeout;
-  private final Terminal terminal;
-  private final Cleaner cleaner;
-
-  CleanupRun(
-      ConfigFiles files,
-      StoreAddress store,
-      CleanupOptions options,
-      int ioTimeout,
-      Terminal terminal) {
-    this.files = files;
-    this.directory = new LeaseDirectory(store.path(), LeaseDirectory.Origin.NAMED);
-    this.ioTimeout = ioTimeout;
-    this.terminal = terminal;
-    this.cleaner =
-        new Cleaner(
-            directory.store(),
-            options,
-            KnownDisks.of(GuestDisks.ofThisHost()),
-            Duration.ofSeconds(ioTimeout),
-            Clock.systemUTC());
-  }
-
   /** Removes the unused leases of this store. */
-  CleanupReport run() throws Failure {
+  CleanupReport run(CleanupOptions options) throws Failure {
+    KnownDisks disks = KnownDisks.of(GuestDisks.ofThisHost());
+    Duration timeout = Duration.ofSeconds(ioTimeout);
+    Cleaner cleaner = new Cleaner(directory.store(), options, disks, timeout, Clock.systemUTC());
     try {
       int candidates = cleaner.survey(this::leasesForFailover);
       if (candidates > 0) {
-        remove(done -> terminal.progress("cleanup: " + done + " of " + candidates + " leases"));
+        remove(
+            cleaner,
+            done -> terminal.progress("cleanup: " + done + " of " + candidates + " leases"));
       }
       return cleaner.report();
     } catch (StorageException e) {
@@ -100,9 +80,7 @@ final class CleanupRun {
   /** The leases of the guests that run with high availability, or that wait for a restart. */
   private Set<String> leasesForFailover() {
     try {
-      return GuestStore.of(HostPorts.system(), StateDirectory.path(), directory.path())
-          .records()
-          .stream()
+      return GuestStores.readOnly(directory.path()).records().stream()
           .filter(GuestRecord::wantsFailover)
           .flatMap(guest -> guest.leases().stream())
           .map(GuestRecord.RecordedLease::name)
@@ -121,7 +99,7 @@ final class CleanupRun {
     }
   }
 
-  private void remove(IntConsumer progress) throws Failure {
+  private void remove(Cleaner cleaner, IntConsumer progress) throws Failure {
     try (StoreClaims source = new StoreClaims(files, directory, ioTimeout, terminal)) {
       LeaseStore store = directory.store();
       if (!source.hasDaemon() && !store.supports(LeaseStore.Use.WITHOUT_DAEMON)) {

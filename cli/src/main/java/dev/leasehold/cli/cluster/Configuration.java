@@ -11,6 +11,7 @@ import dev.leasehold.libvirt.check.HostEnvironment;
 import dev.leasehold.linux.HostName;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.function.LongSupplier;
 import picocli.CommandLine.Option;
 
 /** The option {@code --config}, and the configuration that it selects. */
@@ -38,8 +39,12 @@ public final class Configuration {
     return read(namedFile);
   }
 
-  /** Reads the given file, or else the usual files, with the settings of the cluster. */
-  public static ConfigFiles read(Optional<Path> file) throws Failure {
+  /** Reads the usual files, with the settings of the cluster. */
+  public static ConfigFiles readUsual() throws Failure {
+    return read(Optional.empty());
+  }
+
+  private static ConfigFiles read(Optional<Path> file) throws Failure {
     try {
       ConfigFiles files =
           file.isPresent()
@@ -58,9 +63,13 @@ public final class Configuration {
         .orElse(files.config().diskLeaseDir());
   }
 
-  /** Returns this host's environment without a host id, for checks before it has joined. */
-  public static HostEnvironment host() {
+  /**
+   * Returns this host's environment for checks.
+   *
+   * @param hostId gives 0 if this host has not joined
+   */
+  public static HostEnvironment host(LongSupplier hostId) {
     return HostEnvironment.here(
-        StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> 0);
+        StateDirectory.path(), HostPorts.storage(), HostName.current(), hostId);
   }
 }

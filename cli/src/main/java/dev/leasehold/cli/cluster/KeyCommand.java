@@ -124,12 +124,9 @@ public final class KeyCommand extends Subcommand {
         }
         case "new" -> {
           if (stolen) {
-            if (!force) {
-              requireNoOnlyCopies(store());
-            }
-            replaceStolen(store(), leaseStore(), terminal);
+            replaceStolen(terminal);
           } else {
-            create(store(), leaseStore(), terminal);
+            create(terminal);
           }
         }
         case "retire" -> retire(terminal);
@@ -142,14 +139,11 @@ public final class KeyCommand extends Subcommand {
         awaitPublished(terminal);
       }
       return ExitCode.OK.number();
-    } catch (ClusterKeyException e) {
-      throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
     } catch (IOException e) {
-      throw new Failure(
-          ExitCode.IO_ERROR,
+      throw GuestStores.failure(
+          e,
           "the records of the guests cannot be read or written: %s\nRun this again as root, with the lease directory mounted."
-              .formatted(Printable.line(Reason.of(e))),
-          e);
+              .formatted(Printable.line(Reason.of(e))));
     }
   }
 
@@ -181,7 +175,7 @@ public final class KeyCommand extends Subcommand {
   }
 
   private GuestStore store() throws Failure {
-    return WritableGuests.of(configuration.read().config());
+    return GuestStores.writable(configuration.read().config());
   }
 
   private void show(Terminal terminal) throws Failure, IOException {
@@ -231,8 +225,7 @@ public final class KeyCommand extends Subcommand {
   }
 
   private List<HostKeys> hosts(List<Offer> offers, Instant now) throws Failure, IOException {
-    LeaseholdConfig config = configuration.read().config();
-    LeaseStore leaseStore = LeaseStore.at(HostPorts.system(), config.store());
+    LeaseStore leaseStore = leaseStore();
     List<String> own = ClusterKey.read(ClusterKey.FILE).ids();
     return hosts(leaseStore, LiveMembers.askDaemon(leaseStore), own, offers, now);
   }
@@ -296,17 +289,13 @@ public final class KeyCommand extends Subcommand {
     }
     String text =
         new String(System.in.readNBytes(ClusterKey.MAX_TEXT_LENGTH), StandardCharsets.UTF_8);
+    String mistake =
+        "the input is %s, so nothing was changed\nAs root on both hosts: %s"
+            .formatted(text.isBlank() ? "empty" : "no cluster key", ClusterKey.FETCH);
     ClusterKey key =
-        ClusterKey.parse(text)
-            .orElseThrow(
-                () ->
-                    new Failure(
-                        ExitCode.BAD_DATA,
-                        "the input is %s, so nothing was changed\nAs root on both hosts: %s"
-                            .formatted(
-                                text.isBlank() ? "empty" : "no cluster key", ClusterKey.FETCH)));
+        ClusterKey.parse(text).orElseThrow(() -> new Failure(ExitCode.BAD_DATA, mistake));
     keepIfReplaced(key, terminal);
-    write(key);
+    write(key, ClusterKey.FILE);
     terminal.print("This host has " + describe(key.ids()) + ".\n");
   }
 
@@ -331,20 +320,19 @@ public final class KeyCommand extends Subcommand {
     }
   }
 
-  private void requireNoOnlyCopies(GuestStore store) throws Failure, IOException {
-    Instant now = HostPorts.clock().wallTime();
-    StolenKey.requireNoOnlyCopies(store, offers -> hosts(offers, now));
-  }
-
   /**
    * Replaces a stolen key. The guest records are removed instead of resealed, because the thief may
    * have forged some.
    */
-  private static void replaceStolen(GuestStore store, LeaseStore leaseStore, Terminal terminal)
-      throws Failure, IOException {
+  private void replaceStolen(Terminal terminal) throws Failure, IOException {
+    GuestStore store = store();
+    LeaseStore leaseStore = leaseStore();
+    if (!force) {
+      StolenKey.requireNoOnlyCopies(store, offers -> hosts(offers, HostPorts.clock().wallTime()));
+    }
     StolenKey before = StolenKey.read(store, HostPorts.clock().wallTime());
     ClusterKey key = ClusterKey.generate();
-    write(key);
+    write(key, ClusterKey.FILE);
     try {
       store.removeAllBut(before.kept());
       ClusterSettings settings = SettingsCommand.accepted(leaseStore).settings();
@@ -380,10 +368,6 @@ public final class KeyCommand extends Subcommand {
     }
   }
 
-  private static void write(ClusterKey key) throws Failure {
-    write(key, ClusterKey.FILE);
-  }
-
   /** Installs a key in the file of a host's cluster key. */
   public static void write(ClusterKey key, Path file) throws Failure {
     try {
@@ -397,8 +381,9 @@ public final class KeyCommand extends Subcommand {
     }
   }
 
-  private static void create(GuestStore store, LeaseStore leaseStore, Terminal terminal)
-      throws Failure, IOException {
+  private void create(Terminal terminal) throws Failure, IOException {
+    GuestStore store = store();
+    LeaseStore leaseStore = leaseStore();
     if (!ClusterKey.exists(ClusterKey.FILE)) {
       if (store.hasRecords() || SettingsCommand.isSealed(leaseStore)) {
         throw new Failure(
@@ -409,7 +394,7 @@ public final class KeyCommand extends Subcommand {
       }
       ClusterKey first = ClusterKey.generate();
       ClusterSettings settings = SettingsCommand.accepted(leaseStore).settings();
-      write(first);
+      write(first, ClusterKey.FILE);
       sealSettings(leaseStore, settings, first);
       terminal.print(
           "This host has %s.\nBring it to each other host: %s\n"
@@ -424,7 +409,7 @@ public final class KeyCommand extends Subcommand {
               .formatted(describe(old.ids())));
     }
     ClusterKey both = old.withNewKey();
-    write(both);
+    write(both, ClusterKey.FILE);
     store.sealAllWith(both);
     sealSettings(leaseStore, SettingsCommand.accepted(leaseStore).settings(), both);
     terminal.print(
@@ -457,7 +442,7 @@ public final class KeyCommand extends Subcommand {
     store.sealAllWith(newest);
     LeaseStore leaseStore = leaseStore();
     sealSettings(leaseStore, SettingsCommand.accepted(leaseStore).settings(), newest);
-    write(newest);
+    write(newest, ClusterKey.FILE);
     terminal.print("This host has only " + describe(newest.ids()) + " now.\n");
   }
 

@@ -20,7 +20,7 @@ import java.util.Optional;
 record LiveMembers(Map<Long, DaemonSighting> seen) {
   /** Asks this host's daemon about the lease store. */
   static Optional<DaemonReport> askDaemon(LeaseStore store) {
-    LeaseDirectory directory = new LeaseDirectory(store.path(), LeaseDirectory.Origin.DAEMON);
+    LeaseDirectory directory = LeaseDirectory.ofDaemon(store.path());
     return DaemonInquiry.ask(directory, System.getenv()).reportIfAnswered();
   }
 

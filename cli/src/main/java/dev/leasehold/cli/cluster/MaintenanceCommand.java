@@ -122,10 +122,8 @@ public final class MaintenanceCommand extends Subcommand {
               .formatted(Printable.line(OutagePreparation.names(left.live())), path));
     }
     if (!left.unresponsive().isEmpty()) {
-      terminal.print(
-          "No heartbeat comes from "
-              + Printable.line(OutagePreparation.names(left.unresponsive()))
-              + ".\n");
+      String names = Printable.line(OutagePreparation.names(left.unresponsive()));
+      terminal.print("No heartbeat comes from " + names + ".\n");
     }
     return left.live().isEmpty();
   }
@@ -143,9 +141,8 @@ public final class MaintenanceCommand extends Subcommand {
     }
     VisibleEffect.await(store.path(), report -> !isAnnounced(store, report), terminal);
     terminal.print(
-        "No outage of "
-            + path
-            + " is announced. Failover is as fast as usual after each host's next renewal.\n");
+        "No outage of %s is announced. Failover is as fast as usual after each host's next renewal.\n"
+            .formatted(path));
   }
 
   private static boolean isAnnounced(LeaseStore store, Report report) {

@@ -6,6 +6,7 @@ import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.HostSetup;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /**
  * Waits until the hosts publish that they obey a new value of a setting.
@@ -27,29 +29,23 @@ record SettingWait(LeaseholdConfig config, Key key, String value) {
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
-  /** The port to the records of the hosts. */
-  @FunctionalInterface
-  interface Hosts {
-    /**
-     * Reads the members by their names. Only a live member that publishes a record has one here.
-     */
-    Map<String, Optional<HostRecord>> read() throws IOException;
-  }
-
   /**
    * Returns when each host obeys the value or will not do so by itself, or after {@link #TIMEOUT}.
    * For a daemon that does not restart itself, this waits until it has read the setting, so that a
    * restart by hand right after this command applies the value.
    *
-   * @return the hosts as they were read last
+   * @param isNamed chooses the hosts by their names
+   * @return the {@linkplain SettingsCommand#members hosts} as they were read last
    */
-  Map<String, Optional<HostRecord>> await(Hosts hosts, Terminal terminal) throws IOException {
+  Map<String, Optional<HostRecord>> await(
+      LeaseStore store, Predicate<String> isNamed, Terminal terminal) throws IOException {
+    LiveMembers live = LiveMembers.of(LiveMembers.askDaemon(store));
     long begun = HostPorts.clock().bootNanos();
-    Map<String, Optional<HostRecord>> now = hosts.read();
+    Map<String, Optional<HostRecord>> now = SettingsCommand.members(store, isNamed, live);
     while (!isOver(now, Duration.ofNanos(HostPorts.clock().bootNanos() - begun))) {
       terminal.progress("waiting for " + names(now, this::lacksSetting));
       HostPorts.pause().sleep(POLL_INTERVAL);
-      now = hosts.read();
+      now = SettingsCommand.members(store, isNamed, live);
     }
     terminal.endProgress();
     return now;
@@ -94,11 +90,9 @@ record SettingWait(LeaseholdConfig config, Key key, String value) {
   private static String names(
       Map<String, Optional<HostRecord>> hosts, Predicate<Optional<HostRecord>> which) {
     return Printable.line(
-        String.join(
-            ", ",
-            hosts.entrySet().stream()
-                .filter(host -> which.test(host.getValue()))
-                .map(Map.Entry::getKey)
-                .toList()));
+        hosts.entrySet().stream()
+            .filter(host -> which.test(host.getValue()))
+            .map(Map.Entry::getKey)
+            .collect(Collectors.joining(", ")));
   }
 }

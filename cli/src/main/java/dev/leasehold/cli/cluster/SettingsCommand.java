@@ -4,6 +4,7 @@ package dev.leasehold.cli.cluster;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.leasehold.cli.local.WatchedRead;
 import dev.leasehold.cli.view.StatusText;
+import dev.leasehold.cli.view.Table;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.config.ClusterSettings;
@@ -32,7 +33,6 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.StateDirectory;
-import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
@@ -44,6 +44,7 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -121,57 +122,39 @@ public final class SettingsCommand extends Subcommand {
       }
       return ExitCode.OK.number();
     }
-    Optional<String> outage = WatchedRead.of(config, () -> readAndShow(config, terminal));
+    Work<String> read =
+        (store, lockspace) ->
+            text(ClusterSettings.read(store.records()).values(), hosts(store, lockspace));
+    Optional<String> outage = WatchedRead.of(config, () -> terminal.print(inCluster(config, read)));
     if (outage.isPresent()) {
       terminal.printError(
           StatusText.notCurrent(outage)
               + "This is the copy of the cluster's settings that this host keeps.");
       Records memory =
           RecordDirectory.readableByAll(StateDirectory.path().resolve(ClusterSettings.MEMORY));
-      show(ClusterSettings.remembered(memory, config.diskLeaseDir()).values(), Map.of(), terminal);
+      ClusterSettings copy = ClusterSettings.remembered(memory, config.diskLeaseDir());
+      terminal.print(text(copy.values(), Map.of()));
     }
     return ExitCode.OK.number();
-  }
-
-  private void readAndShow(LeaseholdConfig config, Terminal terminal) throws Failure {
-    boolean _ =
-        inCluster(
-            config,
-            (store, lockspace) -> {
-              show(
-                  ClusterSettings.read(store.records()).values(),
-                  hosts(store, lockspace),
-                  terminal);
-              return true;
-            });
   }
 
   /** Changes one setting of the cluster, and waits until the hosts have taken its new value. */
   public static void set(LeaseholdConfig config, Key key, String value, Terminal terminal)
       throws Failure {
-    boolean _ =
-        inCluster(
-            config,
-            (store, _) -> {
-              change(config, store, key, value, terminal);
-              return true;
-            });
+    terminal.print(inCluster(config, (store, _) -> change(config, store, key, value, terminal)));
   }
 
   /** Reads the cluster's {@code restart_guests}, or takes this host's if the cluster sets none. */
   public static Scope restartGuests(LeaseholdConfig config) throws Failure {
-    return inCluster(
-        config,
+    Work<ClusterSettings> read =
         (store, _) ->
-            restartGuestsIn(
-                    Files.isReadable(ClusterKey.FILE)
-                        ? accepted(store).settings()
-                        : ClusterSettings.read(store.records()))
-                .orElse(config.restarts().guests()));
-  }
-
-  private static Optional<Scope> restartGuestsIn(ClusterSettings settings) {
-    return settings.restartGuests().map(Scope::of);
+            Files.isReadable(ClusterKey.FILE)
+                ? accepted(store).settings()
+                : ClusterSettings.read(store.records());
+    return inCluster(config, read)
+        .restartGuests()
+        .map(Scope::of)
+        .orElse(config.restarts().guests());
   }
 
   /** Waits until this host applies the cluster's HA, which it could not accept without the key. */
@@ -192,15 +175,8 @@ public final class SettingsCommand extends Subcommand {
   private static void awaitHere(SettingWait wait, Terminal terminal) throws Failure {
     String own = wait.config().hostName().orElseGet(HostName::current);
     Map<String, Optional<HostRecord>> here =
-        inCluster(wait.config(), (store, _) -> await(wait, store, own::equals, terminal));
+        inCluster(wait.config(), (store, _) -> wait.await(store, own::equals, terminal));
     terminal.print(wait.laggards(here));
-  }
-
-  private static Map<String, Optional<HostRecord>> await(
-      SettingWait wait, LeaseStore store, Predicate<String> isNamed, Terminal terminal)
-      throws IOException {
-    LiveMembers live = LiveMembers.of(LiveMembers.askDaemon(store));
-    return wait.await(() -> members(store, isNamed, live), terminal);
   }
 
   /**
@@ -250,13 +226,11 @@ public final class SettingsCommand extends Subcommand {
               + Reason.of(e),
           e);
     } catch (DamagedRecordException e) {
-      Records records = store.records();
+      String record = store.records().describe(ClusterSettings.RECORD);
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
           "%s is damaged: %s\nTo replace it by this host's copy, set any value: leasehold settings KEY VALUE"
-              .formatted(
-                  records.describe(ClusterSettings.RECORD),
-                  Printable.line(String.valueOf(e.getMessage()))),
+              .formatted(record, Printable.line(String.valueOf(e.getMessage()))),
           e);
     } catch (IOException e) {
       throw new Failure(
@@ -270,17 +244,15 @@ public final class SettingsCommand extends Subcommand {
   private static LockspaceSnapshot requireCluster(LeaseStore store) throws Failure {
     try {
       store.requireAnswer();
-      LockspaceSnapshot lockspace =
-          store
-              .lockspace()
-              .orElseThrow(
-                  () ->
-                      new Failure(
-                          ExitCode.NO_INPUT,
-                          "there is no cluster in %s\nMount its storage, or set this host up first: leasehold setup DIRECTORY"
-                              .formatted(Printable.line(store.path()))));
-      new KnownStore(HostPorts.system(), store).requireSame(lockspace.identity());
-      return lockspace;
+      Optional<LockspaceSnapshot> lockspace = store.lockspace();
+      if (lockspace.isEmpty()) {
+        throw new Failure(
+            ExitCode.NO_INPUT,
+            "there is no cluster in %s\nMount its storage, or set this host up first: leasehold setup DIRECTORY"
+                .formatted(Printable.line(store.path())));
+      }
+      new KnownStore(HostPorts.system(), store).requireSame(lockspace.get().identity());
+      return lockspace.get();
     } catch (LeaseFailure e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(e.message()), e);
     } catch (LeaseException e) {
@@ -299,7 +271,8 @@ public final class SettingsCommand extends Subcommand {
     return ClusterSettings.KEYS.get(keys.indexOf(text));
   }
 
-  private static void change(
+  /** Changes a setting, and returns the lines that say which hosts have taken its new value. */
+  private static String change(
       LeaseholdConfig config, LeaseStore store, Key key, String value, Terminal terminal)
       throws Failure, IOException {
     if (!ClusterKey.exists(ClusterKey.FILE) && (setsUpHa(key, value) || isSealed(store))) {
@@ -358,32 +331,28 @@ public final class SettingsCommand extends Subcommand {
     if (key == Key.IO_TIMEOUT) {
       terminal.print("A host takes it when its daemon is stopped and started without guests.\n");
     }
-    if (after.values().containsKey(key)) {
-      awaitHosts(config, store, key, after, terminal);
-    }
+    return after.values().containsKey(key) ? awaitHosts(config, store, key, after, terminal) : "";
   }
 
-  private static void awaitHosts(
+  private static String awaitHosts(
       LeaseholdConfig config, LeaseStore store, Key key, ClusterSettings after, Terminal terminal)
       throws IOException {
     SettingWait wait = new SettingWait(config, key, after.values().getOrDefault(key, ""));
-    Map<String, Optional<HostRecord>> hosts = await(wait, store, _ -> true, terminal);
-    terminal.print(wait.outcome(hosts));
+    Map<String, Optional<HostRecord>> hosts = wait.await(store, _ -> true, terminal);
+    String text = wait.outcome(hosts);
     if (key == Key.ISOLATION_TOLERANCE && after.fireTimeout().isPresent()) {
       // One restart applies both, unless the host's watchdog keeps its timeout.
       String seconds = Integer.toString(after.fireTimeout().getAsInt());
-      terminal.print(new SettingWait(config, Key.WATCHDOG_FIRE_TIMEOUT, seconds).laggards(hosts));
+      text += new SettingWait(config, Key.WATCHDOG_FIRE_TIMEOUT, seconds).laggards(hosts);
     }
-    if (wait.laggards(hosts).isEmpty()) {
-      return;
+    boolean hasLaggards = !wait.laggards(hosts).isEmpty();
+    if (hasLaggards && setsUpHa(key, wait.value())) {
+      text += "Each host needs the cluster key; \"leasehold key\" says whether it has it.\n";
     }
-    if (setsUpHa(key, wait.value())) {
-      terminal.print(
-          "Each host needs the cluster key; \"leasehold key\" says whether it has it.\n");
+    if (hasLaggards && key == Key.LEASE_IDENTITY) {
+      text += "Until all hosts have it, one disk under two paths may go unnoticed.\n";
     }
-    if (key == Key.LEASE_IDENTITY) {
-      terminal.print("Until all hosts have it, one disk under two paths may go unnoticed.\n");
-    }
+    return text;
   }
 
   /** Returns the settings that this host obeys, or is about to obey. */
@@ -452,11 +421,8 @@ public final class SettingsCommand extends Subcommand {
     Map<String, Map<Key, String>> hosts = new TreeMap<>();
     for (LeaderRecord member : lockspace.members()) {
       if (!HostNames.isRun(member.resourceName().toString())) {
-        Member id = new Member(member.ownerId(), member.ownerGeneration());
         Map<Key, String> values = new TreeMap<>();
-        HostRecord.read(store.records(), id.hostId())
-            .filter(record -> record.member().equals(id))
-            .ifPresent(record -> values.putAll(record.settings().values()));
+        recordOf(store, member).ifPresent(record -> values.putAll(record.settings().values()));
         values.put(Key.IO_TIMEOUT, Integer.toString(member.ioTimeout()));
         hosts.put(HostNames.displayName(member.resourceName()), values);
       }
@@ -464,21 +430,16 @@ public final class SettingsCommand extends Subcommand {
     return hosts;
   }
 
-  private void show(
-      Map<Key, String> cluster, Map<String, Map<Key, String>> hosts, Terminal terminal) {
+  private String text(Map<Key, String> cluster, Map<String, Map<Key, String>> hosts) {
     if (json) {
-      List<ObjectNode> all =
-          hosts.entrySet().stream()
-              .map(it -> json(it.getValue()).put("host", it.getKey()))
-              .toList();
-      terminal.print(Json.indented(new SettingsJson(json(cluster), all)));
-      return;
+      List<ObjectNode> all = new ArrayList<>();
+      hosts.forEach((host, values) -> all.add(json(values).put("host", host)));
+      return Json.indented(new SettingsJson(json(cluster), all));
     }
-    int width = Math.max(9, hosts.keySet().stream().mapToInt(String::length).max().orElse(0));
-    terminal.print(row("", width, Key::text));
-    terminal.print(row("(cluster)", width, key -> cluster.getOrDefault(key, UNSET)));
-    hosts.forEach(
-        (host, values) -> terminal.print(row(host, width, key -> values.getOrDefault(key, "?"))));
+    Table table = new Table(row("", Key::text));
+    table.row(row("(cluster)", key -> cluster.getOrDefault(key, UNSET)));
+    hosts.forEach((host, values) -> table.row(row(host, key -> values.getOrDefault(key, "?"))));
+    return table.text().orElseThrow();
   }
 
   record SettingsJson(ObjectNode cluster, List<ObjectNode> hosts) {}
@@ -489,14 +450,8 @@ public final class SettingsCommand extends Subcommand {
     return json;
   }
 
-  private static String row(String name, int width, Function<Key, String> cell) {
-    StringBuilder line = new StringBuilder(padded(name, width));
-    ClusterSettings.KEYS.forEach(key -> line.append(padded(cell.apply(key), key.text().length())));
-    return line.toString().stripTrailing() + "\n";
-  }
-
-  private static String padded(String text, int width) {
-    String shown = Printable.line(text);
-    return shown + " ".repeat(Math.max(0, width - shown.length()) + 2);
+  private static String[] row(String name, Function<Key, String> cell) {
+    return Stream.concat(Stream.of(name), ClusterSettings.KEYS.stream().map(cell))
+        .toArray(String[]::new);
   }
 }

@@ -100,11 +100,8 @@ final class StoreClaims implements AutoCloseable {
    */
   private LeaseManager join() throws LeaseException, Failure {
     terminal.progress(
-        "no daemon has joined "
-            + directory.displayPath()
-            + ": joining it, "
-            + 2 * ioTimeout
-            + " s");
+        "no daemon has joined %s: joining it, %s s"
+            .formatted(directory.displayPath(), 2 * ioTimeout));
     int unpublished = WatchdogFire.of(files.withoutClusterSettings());
     LeaseManager manager =
         HostPorts.engine(

@@ -81,7 +81,7 @@ public final class StoresCommand extends Subcommand {
       return forget(terminal);
     }
     LeaseholdConfig config = configuration.read().config();
-    convertVisibly(ClusterStores.configured(config), targetFormat.orElseThrow(), config, terminal);
+    convertVisibly(config, targetFormat.orElseThrow(), terminal);
     return ExitCode.OK.number();
   }
 
@@ -102,8 +102,8 @@ public final class StoresCommand extends Subcommand {
                + " may use under leases that this host would no longer see\n"
                + "Remove the definitions of such guests here, but not their storage: virsh undefine"
                + " --keep-nvram --keep-tpm GUEST. If the whole cluster has another store now, run"
-               + " instead: %s")
-              .formatted(Printable.line(shared.get()), "leasehold setup --recover DIRECTORY"));
+               + " instead: leasehold setup --recover DIRECTORY")
+              .formatted(Printable.line(shared.get())));
     }
   }
 
@@ -133,9 +133,9 @@ public final class StoresCommand extends Subcommand {
     return ExitCode.OK.number();
   }
 
-  private static void convertVisibly(
-      LeaseStore store, StoreFormat format, LeaseholdConfig config, Terminal terminal)
+  private static void convertVisibly(LeaseholdConfig config, StoreFormat format, Terminal terminal)
       throws Failure {
+    LeaseStore store = ClusterStores.configured(config);
     convert(store, format, terminal);
     // The daemon reads the delta leases of the other hosts only when it renews its own.
     VisibleEffect.await(
@@ -159,13 +159,10 @@ public final class StoresCommand extends Subcommand {
   public static void convert(LeaseStore store, StoreFormat format, Terminal terminal)
       throws Failure {
     String path = Printable.line(store.path());
+    String waiting = "converting " + path + ": waiting for ";
     try {
       new OutagePreparation(HostPorts.system(), store, HostPorts.pause()::sleep)
-          .convert(
-              format,
-              hosts ->
-                  terminal.progress(
-                      "converting " + path + ": waiting for " + Printable.line(hosts)));
+          .convert(format, hosts -> terminal.progress(waiting + Printable.line(hosts)));
     } catch (LeaseFailure e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(e.message()), e);
     } finally {

@@ -10,8 +10,8 @@ import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
+import dev.leasehold.console.disk.LeaseDirectory;
 import java.util.List;
-import java.util.Optional;
 
 /**
  * {@code virt-sanlock-cleanup}, with the option and the output of libvirt's script of that name
@@ -30,14 +30,14 @@ public final class VirtSanlockCleanup {
    * @return 0, or 1 if something failed; a lease that is in use is not a failure
    */
   public static int run(List<String> args, Terminal terminal) throws Failure {
-    return run(Configuration.read(Optional.empty()), args, terminal);
+    return run(Configuration.readUsual(), args, terminal);
   }
 
   static int run(ConfigFiles files, List<String> args, Terminal terminal) throws Failure {
     LeaseholdConfig config = files.config();
+    LeaseDirectory store = new LeaseDirectory(config.store().path(), LeaseDirectory.Origin.NAMED);
     CleanupReport report =
-        new CleanupRun(files, config.store(), CleanupOptions.ALL, config.ioTimeout(), terminal)
-            .run();
+        new CleanupRun(files, store, config.ioTimeout(), terminal).run(CleanupOptions.ALL);
     if (!args.contains("-q")) {
       // Leftovers of interrupted creations are not listed, because libvirt's script
       // sees only leases.

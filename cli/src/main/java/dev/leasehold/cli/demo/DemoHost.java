@@ -252,9 +252,9 @@ final class DemoHost implements AutoCloseable {
         .orElse("no guest runs here");
   }
 
-  String unplug() {
-    storage.plug(false);
-    return "cannot reach the storage";
+  String plugStorage(boolean in) {
+    storage.plug(in);
+    return in ? "can reach the storage" : "cannot reach the storage";
   }
 
   /** Waits until the leases would have expired without the promises of the other host. */
@@ -264,11 +264,6 @@ final class DemoHost implements AutoCloseable {
             "the outage", it -> it.isSurviving() && it.unrenewed().compareTo(OUTAGE) >= 0);
     return "keeps its leases after %d s without a heartbeat; %s"
         .formatted(view.unrenewed().toSeconds(), guestState());
-  }
-
-  String replug() {
-    storage.plug(true);
-    return "can reach the storage";
   }
 
   /** Waits for the first renewal after the outage. */

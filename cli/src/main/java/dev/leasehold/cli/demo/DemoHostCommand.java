@@ -8,10 +8,7 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.Reason;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -34,9 +31,7 @@ public final class DemoHostCommand extends Subcommand {
   @Override
   public int run(Terminal terminal) throws Failure {
     try (DemoHost host = new DemoHost(directory, hostName, terminal)) {
-      BufferedReader in =
-          new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
-      for (String line = in.readLine(); line != null; line = in.readLine()) {
+      for (String line = IO.readln(); line != null; line = IO.readln()) {
         terminal.print(answer(host, line.split(" ", 2)).replace('\n', ' ') + "\n");
         terminal.flush();
       }
@@ -54,9 +49,9 @@ public final class DemoHostCommand extends Subcommand {
       case "join" -> host.join(Long.parseLong(command[1]));
       case "meet" -> host.meet(command[1]);
       case "start" -> host.start();
-      case "unplug" -> host.unplug();
+      case "unplug" -> host.plugStorage(false);
       case "outlast" -> host.outlast();
-      case "replug" -> host.replug();
+      case "replug" -> host.plugStorage(true);
       case "recover" -> host.recover();
       case "await-failover" -> host.awaitFailover();
       default -> "does not know the command " + command[0];

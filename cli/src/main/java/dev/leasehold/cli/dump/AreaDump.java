@@ -85,10 +85,8 @@ record AreaDump(AreaReader reader, long offset) {
   private Failure truncated(String how) {
     return new Failure(
         ExitCode.BAD_DATA,
-        place()
-            + " "
-            + how
-            + ": it is empty, was cut off, or is not a lease file\nCheck the path.");
+        "%s %s: it is empty, was cut off, or is not a lease file\nCheck the path."
+            .formatted(place(), how));
   }
 
   // ---- what all records share ----

@@ -50,7 +50,6 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -109,13 +108,6 @@ public final class FencedCommand extends Subcommand {
     return View.of(reports, Detail.HOSTS, LeaseQuery.NOTHING, terminal).requireCurrent();
   }
 
-  private static LockspaceImage readLockspace(View view) throws Failure {
-    try (LockspaceAreaReader area =
-        LockspaceAreaReader.open(view.directory(), HostPorts.storage())) {
-      return area.read();
-    }
-  }
-
   /** Frees the leases of the named host, once it is confirmed as fenced. */
   static void fence(View view, String wanted, boolean yes, Terminal terminal) throws Failure {
     List<SeenHost> named = named(view, wanted);
@@ -142,7 +134,7 @@ public final class FencedCommand extends Subcommand {
       throws Failure {
     List<SeenHost> joined = new ArrayList<>();
     for (SeenHost host : hosts) {
-      if (readLockspace(view).slot(host.hostId()).record().isClaim()) {
+      if (LockspaceAreaReader.readOnce(view.directory()).slot(host.hostId()).record().isClaim()) {
         terminal.printError(
             ("%s failed while it joined %s, and has no leases under that host id. The host id stays"
                     + " in use for up to 35 minutes, because another host that has lost the storage"
@@ -284,19 +276,16 @@ public final class FencedCommand extends Subcommand {
    * Asks this host's daemon, and fails if a daemon runs but does not say which hosts it has heard.
    */
   static DaemonAnswer wholeAnswer(Supplier<DaemonAnswer> daemon) throws Failure {
-    return Stream.generate(daemon)
-        .limit(MAX_INQUIRIES)
-        .filter(it -> !(it instanceof DaemonAnswer.NoAnswer))
-        .filter(it -> it.problems(ProblemKind.REPORT_UNAVAILABLE).isEmpty())
-        .findFirst()
-        .orElseThrow(
-            () ->
-                new Failure(
-                    ExitCode.IO_ERROR,
-                    "this host's daemon does not say whether it hears the other host on the"
-                        + " network\n"
-                        + "Nothing was changed. Run this again as root. If that fails, use another"
-                        + " host."));
+    for (int i = 0; i < MAX_INQUIRIES; i++) {
+      DaemonAnswer answer = daemon.get();
+      if (LocalHost.isComplete(answer)) {
+        return answer;
+      }
+    }
+    throw new Failure(
+        ExitCode.IO_ERROR,
+        "this host's daemon does not say whether it hears the other host on the network\n"
+            + "Nothing was changed. Run this again as root. If that fails, use another host.");
   }
 
   private static String described(SeenHost host) {
@@ -328,7 +317,7 @@ public final class FencedCommand extends Subcommand {
 
   private static void free(View view, String name, List<SeenHost> hosts, Terminal terminal)
       throws Failure {
-    LockspaceImage image = readLockspace(view);
+    LockspaceImage image = LockspaceAreaReader.readOnce(view.directory());
     List<LeaderRecord> records = new ArrayList<>();
     for (SeenHost host : hosts) {
       records.add(asShown(host, image.slot(host.hostId()).record()));
@@ -395,11 +384,8 @@ public final class FencedCommand extends Subcommand {
     switch (step) {
       case MARKED ->
           terminal.printError(
-              "the leases of "
-                  + name
-                  + " will be free at "
-                  + then
-                  + ", unless it renews them before");
+              "the leases of %s will be free at %s, unless it renews them before"
+                  .formatted(name, then));
       case FREE -> {
         terminal.print(
             "the leases of %s are free since %s; \"leasehold status\" says which of its guests are down%n"

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.fencing;
 
-import dev.leasehold.cli.cluster.WritableGuests;
+import dev.leasehold.cli.cluster.Configuration;
+import dev.leasehold.cli.cluster.GuestStores;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cli.view.View;
 import dev.leasehold.cluster.Heartbeat;
@@ -9,7 +10,6 @@ import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.RetiredHosts;
 import dev.leasehold.cluster.key.ClusterKey;
-import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -58,21 +58,6 @@ import picocli.CommandLine.Parameters;
               Removes kvm2, which is powered off.
         """)
 public final class RetireCommand extends Subcommand {
-  /**
-   * One host id of the host. A host may have several, because of resets and of {@code leasehold
-   * run}.
-   */
-  private record HostSlot(SeenHost host) {
-    boolean isGone() {
-      return host.liveness() == Liveness.LEFT
-          || host.age().heartbeat().mark() == Heartbeat.Mark.FENCED;
-    }
-
-    boolean isAlive() {
-      return host.liveness() == Liveness.ALIVE;
-    }
-  }
-
   private static final String OWN_SSH_KEYS =
       "The hosts now remove its ssh key for migrations. If you have given it other logins, remove"
           + " them from /root/.ssh/authorized_keys on each host, before you change the key.\n";
@@ -100,19 +85,16 @@ public final class RetireCommand extends Subcommand {
     LeaseDirectory directory = LeaseDirectories.withHosts(leaseDir, DaemonInquiry::uses);
     try {
       // Fencing changes the delta leases, so everything is read and checked again after it.
-      List<HostSlot> fenced = List.of();
+      List<SeenHost> fenced = List.of();
       do {
         fenced = retire(directory, hostName, fenced, terminal);
       } while (!fenced.isEmpty());
       VisibleEffect.await(directory.path(), report -> isForgotten(hostName, report), terminal);
-    } catch (ClusterKeyException e) {
-      throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
     } catch (IOException e) {
-      throw new Failure(
-          ExitCode.IO_ERROR,
+      throw GuestStores.failure(
+          e,
           "the records of host %s in %s: %s%nRun this again as root, with the storage mounted."
-              .formatted(Printable.line(hostName), directory.displayPath(), Reason.of(e)),
-          e);
+              .formatted(Printable.line(hostName), directory.displayPath(), Reason.of(e)));
     }
     return ExitCode.OK.number();
   }
@@ -123,16 +105,16 @@ public final class RetireCommand extends Subcommand {
    * @param fenced the result of an earlier call
    * @return the host ids of the host if it has only been fenced; empty if it is retired
    */
-  private List<HostSlot> retire(
-      LeaseDirectory directory, String name, List<HostSlot> fenced, Terminal terminal)
+  private List<SeenHost> retire(
+      LeaseDirectory directory, String name, List<SeenHost> fenced, Terminal terminal)
       throws Failure, IOException {
     View view = FencedCommand.readHosts(directory, terminal);
-    List<HostSlot> slots = slotsOf(name, view, fenced);
-    GuestStore store = WritableGuests.at(directory.path());
+    List<SeenHost> slots = slotsOf(name, view, fenced);
+    GuestStore store = GuestStores.writable(directory.path(), Configuration.readUsual().config());
     Retirement retirement = retirement(name, store, view);
-    boolean lives = slots.stream().anyMatch(HostSlot::isAlive);
+    boolean lives = slots.stream().anyMatch(RetireCommand::isAlive);
     requireRetirable(name, slots, retirement, force);
-    Optional<HostSlot> held = slots.stream().filter(slot -> !slot.isGone() && !lives).findFirst();
+    Optional<SeenHost> held = slots.stream().filter(slot -> !isGone(slot) && !lives).findFirst();
     if (held.isPresent()) {
       boolean hasProgressed = fenced.isEmpty() || countHeld(slots) < countHeld(fenced);
       requireFenceable(name, held.get(), hasProgressed);
@@ -141,27 +123,36 @@ public final class RetireCommand extends Subcommand {
       return slots;
     }
     retirement.execute(store);
-    for (HostSlot slot : slots.stream().filter(HostSlot::isGone).toList()) {
-      RetiredHosts.mark(directory.store().records(), slot.host().member());
+    for (SeenHost slot : slots.stream().filter(RetireCommand::isGone).toList()) {
+      RetiredHosts.mark(directory.store().records(), slot.member());
     }
     report(Printable.line(name), lives, terminal);
     return List.of();
+  }
+
+  /** Whether a host id has been given up, or is fenced. */
+  private static boolean isGone(SeenHost slot) {
+    return slot.liveness() == Liveness.LEFT
+        || slot.age().heartbeat().mark() == Heartbeat.Mark.FENCED;
+  }
+
+  private static boolean isAlive(SeenHost slot) {
+    return slot.liveness() == Liveness.ALIVE;
   }
 
   private static boolean isForgotten(String name, Report report) {
     return report.offline().stream().noneMatch(host -> host.name().equalsIgnoreCase(name));
   }
 
-  private static long countHeld(List<HostSlot> slots) {
-    return slots.stream().filter(slot -> !slot.isGone()).count();
+  private static long countHeld(List<SeenHost> slots) {
+    return slots.stream().filter(slot -> !isGone(slot)).count();
   }
 
   /** The host ids that daemons of the host still have. */
-  private static List<Long> heldHostIds(List<HostSlot> slots) {
+  private static List<Long> heldHostIds(List<SeenHost> slots) {
     return slots.stream()
-        .filter(slot -> !slot.isGone())
-        .filter(slot -> !HostNames.isRun(slot.host().signed()))
-        .map(slot -> slot.host().hostId())
+        .filter(slot -> !isGone(slot) && !HostNames.isRun(slot.signed()))
+        .map(SeenHost::hostId)
         .toList();
   }
 
@@ -190,16 +181,16 @@ public final class RetireCommand extends Subcommand {
   }
 
   /**
-   * Finds the host ids of a host. Fencing replaces the host's name in its delta lease, but not in
-   * its host record.
+   * Finds the host ids of a host, which has several after resets and with {@code leasehold run}.
+   * Fencing replaces the host's name in its delta lease, but not in its host record.
    */
-  private static List<HostSlot> slotsOf(String name, View view, List<HostSlot> fenced)
+  private static List<SeenHost> slotsOf(String name, View view, List<SeenHost> fenced)
       throws Failure, IOException {
     Records records = view.directory().store().records();
     List<Long> ids = new ArrayList<>();
     for (SeenHost host : view.hosts(true)) {
       if (host.name().equalsIgnoreCase(name)
-          || fenced.stream().anyMatch(it -> it.host().member().equals(host.member()))
+          || fenced.stream().anyMatch(it -> it.member().equals(host.member()))
           || HostRecord.read(records, host.hostId())
               .filter(it -> it.member().equals(host.member()) && it.name().equalsIgnoreCase(name))
               .isPresent()) {
@@ -207,10 +198,7 @@ public final class RetireCommand extends Subcommand {
       }
     }
     view.observe(host -> ids.contains(host.hostId()));
-    return view.hosts(true).stream()
-        .filter(host -> ids.contains(host.hostId()))
-        .map(HostSlot::new)
-        .toList();
+    return view.hosts(true).stream().filter(host -> ids.contains(host.hostId())).toList();
   }
 
   private static Retirement retirement(String name, GuestStore store, View view)
@@ -226,15 +214,12 @@ public final class RetireCommand extends Subcommand {
             .toList();
     view.observe(host -> members.contains(host.member()));
     List<Member> alive =
-        view.hosts().stream()
-            .filter(host -> host.liveness() == Liveness.ALIVE)
-            .map(SeenHost::member)
-            .toList();
+        view.hosts().stream().filter(RetireCommand::isAlive).map(SeenHost::member).toList();
     return Retirement.of(name, offers, store.records(), alive::contains);
   }
 
   private static void requireRetirable(
-      String name, List<HostSlot> slots, Retirement retirement, boolean force) throws Failure {
+      String name, List<SeenHost> slots, Retirement retirement, boolean force) throws Failure {
     String host = Printable.line(name);
     if (slots.isEmpty() && retirement.machines().isEmpty()) {
       throw new Failure(
@@ -242,14 +227,14 @@ public final class RetireCommand extends Subcommand {
           "the cluster has no host %s, or it is retired already%n\"leasehold status --all\" lists the hosts."
               .formatted(host));
     }
-    if (slots.stream().anyMatch(HostSlot::isAlive) && retirement.machines().isEmpty()) {
+    if (slots.stream().anyMatch(RetireCommand::isAlive) && retirement.machines().isEmpty()) {
       throw new Failure(
           ExitCode.LEASE_BUSY,
           ("host %s is alive, so nothing was changed%nOn that host, run \"leasehold drain\" and"
                   + " shut it down. Then run this on another host.%s")
               .formatted(
                   host,
-                  countHeld(slots) > slots.stream().filter(HostSlot::isAlive).count()
+                  countHeld(slots) > slots.stream().filter(RetireCommand::isAlive).count()
                       ? "\n"
                           + "Its former host id need not be retired: it is not listed once its"
                           + " leases are free."
@@ -258,10 +243,8 @@ public final class RetireCommand extends Subcommand {
     if (!retirement.guests().isEmpty() && !(force && retirement.areAllStopped())) {
       StringBuilder list = new StringBuilder();
       for (GuestRecord guest : retirement.guests()) {
-        list.append("\n  ")
-            .append(Printable.line(guest.guest().name()))
-            .append("  ")
-            .append(state(guest.wantsFailover(), guest.run().end()));
+        String state = state(guest.wantsFailover(), guest.run().end());
+        list.append("\n  %s  %s".formatted(Printable.line(guest.guest().name()), state));
       }
       throw new Failure(
           ExitCode.NO,
@@ -285,13 +268,13 @@ public final class RetireCommand extends Subcommand {
     };
   }
 
-  private static void requireFenceable(String name, HostSlot held, boolean mayFence)
+  private static void requireFenceable(String name, SeenHost held, boolean mayFence)
       throws Failure {
-    if (!mayFence || !held.host().name().equalsIgnoreCase(name)) {
+    if (!mayFence || !held.name().equalsIgnoreCase(name)) {
       throw new Failure(
           ExitCode.LEASE_BUSY,
           "host %s still has the host id %d%nIf its power is off, run \"leasehold fenced %2$d\", and then this command again."
-              .formatted(Printable.line(name), held.host().hostId()));
+              .formatted(Printable.line(name), held.hostId()));
     }
   }
 

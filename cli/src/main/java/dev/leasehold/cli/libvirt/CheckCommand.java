@@ -15,12 +15,10 @@ import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
-import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.host.HostConnections;
 import dev.leasehold.libvirt.check.ConfinementCheck;
 import dev.leasehold.libvirt.check.Doctor;
@@ -106,10 +104,8 @@ public final class CheckCommand extends Subcommand {
     }
     terminal.progress("checking this host");
     String directory = Configuration.directory(leaseDir, files);
-    LeaseDirectory leases = new LeaseDirectory(directory, LeaseDirectory.Origin.DAEMON);
-    HostEnvironment host =
-        HostEnvironment.here(
-            StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> hostId(leases));
+    LeaseDirectory leases = LeaseDirectory.ofDaemon(directory);
+    HostEnvironment host = Configuration.host(() -> hostId(leases));
     List<CheckResult> findings = new ArrayList<>(Doctor.examine(host, files, directory));
     ConfinementCheck.of(host.root()).ifPresent(findings::add);
     findings.addAll(SecretsCheck.of(files));
@@ -130,12 +126,14 @@ public final class CheckCommand extends Subcommand {
     return (isSafe ? ExitCode.OK : ExitCode.BAD_CONFIGURATION).number();
   }
 
-  private static boolean survivesOutages(LeaseDirectory leases) {
+  private static Optional<Report> reportOfDaemon(LeaseDirectory leases) {
     return DaemonInquiry.ask(leases, System.getenv())
         .reportIfAnswered()
-        .flatMap(DaemonReport::report)
-        .stream()
-        .flatMap(report -> report.outages().stream())
+        .flatMap(DaemonReport::report);
+  }
+
+  private static boolean survivesOutages(LeaseDirectory leases) {
+    return reportOfDaemon(leases).map(Report::outages).orElse(List.of()).stream()
         .anyMatch(Report.Outage::hasLeaseholdFormat);
   }
 
@@ -144,8 +142,7 @@ public final class CheckCommand extends Subcommand {
    */
   private static List<CheckResult> outages(
       LeaseDirectory leases, LeaseholdConfig config, HostEnvironment host) {
-    Optional<Report> report =
-        DaemonInquiry.ask(leases, System.getenv()).reportIfAnswered().flatMap(DaemonReport::report);
+    Optional<Report> report = reportOfDaemon(leases);
     List<Report.Outage> outages = report.map(Report::outages).orElse(List.of());
     List<CheckResult> found = new ArrayList<>();
     for (Report.Outage outage : outages) {

@@ -157,7 +157,7 @@ public final class DrainCommand extends Subcommand {
   }
 
   private static boolean agrees(Terminal terminal, String question) {
-    return terminal.ask(question + " [y/N] ").orElse("").strip().matches("(?i)y|yes");
+    return Terminal.isYes(terminal.ask(question + " [y/N] ").orElse(""));
   }
 
   /** Makes a host the home of its guests whose home was retired, so that they come back. */

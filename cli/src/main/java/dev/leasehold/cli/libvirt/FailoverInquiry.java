@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.cluster.GuestStores;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.Liveness;
@@ -17,7 +18,6 @@ import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.host.GuestFiles;
 import dev.leasehold.ha.host.HostConnections;
 import dev.leasehold.ha.placement.FailoverCheck;
@@ -128,23 +128,20 @@ public final class FailoverInquiry {
                 "if this host is to take part, remove that line; then: systemctl restart"
                     + " leasehold"));
       }
-      if (!config.restarts().isOn()
-          && ClusterSettings.read(leases.store().records()).switchesHaOn()) {
+      if (!config.restarts().isOn()) {
         missing.add(
-            Topic.FAILOVER.warning(
-                lead + "it has not taken the cluster's restart_guests",
-                "\"leasehold status\" says why"));
-      } else if (!config.restarts().isOn()) {
-        missing.add(
-            Topic.FAILOVER.warning(
-                lead + "restart_guests is not set here",
-                "switch it on for all hosts: leasehold ha on"));
+            ClusterSettings.read(leases.store().records()).switchesHaOn()
+                ? Topic.FAILOVER.warning(
+                    lead + "it has not taken the cluster's restart_guests",
+                    "\"leasehold status\" says why")
+                : Topic.FAILOVER.warning(
+                    lead + "restart_guests is not set here",
+                    "switch it on for all hosts: leasehold ha on"));
       }
       if (!ClusterKey.exists(ClusterKey.FILE)) {
         missing.add(Topic.FAILOVER.warning(lead + "it lacks the cluster key", ClusterKey.FETCH));
       } else {
-        missing.addAll(
-            foreignKeys(GuestStore.of(HostPorts.system(), StateDirectory.path(), leases.path())));
+        missing.addAll(foreignKeys(GuestStores.readOnly(leases.path())));
       }
     } catch (IOException e) {
       // The checks of the store and of the daemon report such a fault.
@@ -164,8 +161,7 @@ public final class FailoverInquiry {
     if (!config.restarts().isOn()) {
       return missingHere(leases, config);
     }
-    GuestStore store =
-        GuestStore.of(HostPorts.system(), StateDirectory.path(), config.diskLeaseDir());
+    GuestStore store = GuestStores.readOnly(config.diskLeaseDir());
     try {
       List<CheckResult> findings = new ArrayList<>(foreignKeys(store));
       Optional<DaemonReport> daemon = DaemonInquiry.ask(leases, System.getenv()).joined();
@@ -206,7 +202,7 @@ public final class FailoverInquiry {
       return List.of();
     }
     try {
-      GuestStore store = GuestStore.of(HostPorts.system(), StateDirectory.path(), leases.path());
+      GuestStore store = GuestStores.readOnly(leases.path());
       return connectionFaults(facts(store, config, daemon.get()), config, terminal);
     } catch (IOException e) {
       return List.of(); // The status reports a missing key, and a store that cannot be read.
@@ -252,23 +248,20 @@ public final class FailoverInquiry {
   private static List<CheckResult> leftovers(FailoverFacts facts, LeaseholdConfig config) {
     String here = config.hostName().orElseGet(HostName::current);
     Map<UUID, String> hosts = new HashMap<>();
-    facts.records().stream()
-        .filter(
-            it ->
-                it.isListed()
-                    && it.hasRun()
-                    && it.guest().definition().presence() == Definition.Presence.DEFINED
-                    && !it.run().host().equals(here))
-        .forEach(it -> hosts.put(it.uuid(), it.run().host()));
-    return LibvirtFiles.names(GuestFiles.DEFINITIONS).stream()
-        .filter(
-            name ->
-                Files.exists(Path.of("/var/log/libvirt/qemu", name + ".log"))
-                    && GuestFiles.of(name).isEmpty())
-        .flatMap(
-            name ->
-                GuestFiles.uuidOf(name).map(hosts::get).map(host -> leftover(name, host)).stream())
-        .toList();
+    for (GuestRecord record : facts.records()) {
+      boolean isDefined = record.guest().definition().presence() == Definition.Presence.DEFINED;
+      if (record.isListed() && record.hasRun() && isDefined && !record.run().host().equals(here)) {
+        hosts.put(record.uuid(), record.run().host());
+      }
+    }
+    List<CheckResult> findings = new ArrayList<>();
+    for (String name : LibvirtFiles.names(GuestFiles.DEFINITIONS)) {
+      if (Files.exists(Path.of("/var/log/libvirt/qemu", name + ".log"))
+          && GuestFiles.of(name).isEmpty()) {
+        GuestFiles.uuidOf(name).map(hosts::get).ifPresent(it -> findings.add(leftover(name, it)));
+      }
+    }
+    return findings;
   }
 
   private static CheckResult leftover(String name, String host) {

@@ -29,18 +29,14 @@ final class ForcedResume {
    */
   static String resume(String name, LeaseholdConfig config) throws Failure {
     String shown = Printable.line(name);
-    Guest guest =
-        Optional.of(name)
-            .filter(it -> !it.contains("/"))
-            .flatMap(GuestFiles::of)
-            .filter(it -> it.status().isPaused())
-            .map(it -> new Guest(it.uuid(), name, it.pid()))
-            .orElseThrow(
-                () ->
-                    new Failure(
-                        ExitCode.NO_INPUT,
-                        "no guest with the name %s is paused on this host, or it is still migrating\nRun this as root on the guest's host. \"virsh list\" shows the guests of this host."
-                            .formatted(shown)));
+    Optional<GuestFiles> files = name.contains("/") ? Optional.empty() : GuestFiles.of(name);
+    if (files.isEmpty() || !files.get().status().isPaused()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "no guest with the name %s is paused on this host, or it is still migrating\nRun this as root on the guest's host. \"virsh list\" shows the guests of this host."
+              .formatted(shown));
+    }
+    Guest guest = new Guest(files.get().uuid(), name, files.get().pid());
     Processes processes = HostPorts.processes();
     ResumeOverride override = new ResumeOverride(StateDirectory.path(), processes);
     try {

@@ -3,7 +3,7 @@ package dev.leasehold.cli.libvirt;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import dev.leasehold.cli.cluster.Configuration;
-import dev.leasehold.cli.cluster.WritableGuests;
+import dev.leasehold.cli.cluster.GuestStores;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cli.view.GuestTable;
 import dev.leasehold.cli.view.StatusText;
@@ -11,7 +11,6 @@ import dev.leasehold.cli.view.View;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
-import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -40,7 +39,6 @@ import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.GuestHistory;
-import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -152,50 +150,39 @@ public final class GuestsCommand extends Subcommand {
     }
     Bounds.check("--pause", pause, 0, MAX_PAUSE);
     if (forget || firmware.isPresent()) {
-      String guest = guestName.orElseThrow(() -> new UsageException(MISSING));
+      String guest = requireName();
       return Requester.run(terminal, cluster -> requestRemedy(guest, cluster));
     }
-    LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    LeaseholdConfig config = Configuration.readUsual().config();
     if (forceResume) {
-      String guest = guestName.orElseThrow(() -> new UsageException(MISSING));
-      terminal.print(ForcedResume.resume(guest, config));
+      terminal.print(ForcedResume.resume(requireName(), config));
       return ExitCode.OK.number();
     }
     try {
       if (pause.isPresent()) {
         execute(config, Optional.empty(), terminal);
       } else {
-        LeaseDirectory leases =
-            new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON);
+        LeaseDirectory leases = LeaseDirectory.ofDaemon(config.diskLeaseDir());
         View view = View.of(leases, xml ? Detail.HOSTS : Detail.GUESTS, terminal);
         if (xml || !drawReport(view, config, terminal)) {
           view.read(() -> execute(config, view.report().report(), terminal));
         }
       }
-    } catch (ClusterKeyException e) {
-      throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
     } catch (IOException e) {
-      throw new Failure(
-          ExitCode.IO_ERROR,
-          "the guests in %s: %s%nRun this as root, with the lease directory mounted."
-              .formatted(config.diskLeaseDir(), Reason.of(e)),
-          e);
+      throw GuestStores.failure(e, config);
     }
     return ExitCode.OK.number();
   }
 
   /** Asks this host's daemon to forget a guest, or to note a choice of its firmware state. */
   private int requestRemedy(String guest, Requester cluster) throws IOException, Failure {
-    GuestStore store =
-        cluster
-            .store()
-            .orElseThrow(
-                () ->
-                    new UsageException(
-                        "HA is off on this host, so its daemon uses no records of guests\n"
-                            + "Run this on a host with HA."));
-    UUID uuid =
-        forget ? one(guestName, called(guest, store.records())).uuid() : uuidOf(guest, store);
+    if (cluster.store().isEmpty()) {
+      throw new UsageException(
+          "HA is off on this host, so its daemon uses no records of guests\n"
+              + "Run this on a host with HA.");
+    }
+    GuestStore store = cluster.store().get();
+    UUID uuid = forget ? one(called(guest, store.records())).uuid() : uuidOf(guest, store);
     return cluster.ask(
         cluster.daemonOf(cluster.machine().name()),
         forget ? Request.Kind.FORGET : Request.Kind.CHOOSE_FIRMWARE,
@@ -206,13 +193,12 @@ public final class GuestsCommand extends Subcommand {
 
   /** Finds a guest that is to start on this host, and whose record may be unreadable. */
   private UUID uuidOf(String guest, GuestStore store) throws IOException, Failure {
-    Optional<UUID> known =
-        uuidInLibvirt(guest)
-            .or(
-                () ->
-                    Optional.of(guest).filter(UUID_TEXT.asMatchPredicate()).map(UUID::fromString));
+    Optional<UUID> known = uuidInLibvirt(guest);
     if (known.isPresent()) {
       return known.get();
+    }
+    if (UUID_TEXT.matcher(guest).matches()) {
+      return UUID.fromString(guest);
     }
     List<GuestRecord> records = GuestRecord.called(guest, store.records());
     if (records.isEmpty()) {
@@ -221,7 +207,7 @@ public final class GuestsCommand extends Subcommand {
           "libvirt has no guest %s on this host, and the cluster has no readable record of it\nDefine the guest here, or give its UUID."
               .formatted(Printable.line(guest)));
     }
-    return one(guestName, records).uuid();
+    return one(records).uuid();
   }
 
   /** Returns the records of the guests with a name or a UUID, and fails if there is none. */
@@ -262,17 +248,16 @@ public final class GuestsCommand extends Subcommand {
       return false;
     }
     Optional<String> name = guestName;
-    List<Guest> rows =
-        report.map(Report::guests).orElse(List.of()).stream()
-            // A named guest on shared storage is looked up in the records, which say more.
-            .filter(
-                guest ->
-                    name.isEmpty()
-                        || guest.uuid().isPresent()
-                        || guest.localDisk().isPresent()
-                        || view.store().hangs())
-            .filter(guest -> name.isEmpty() || matchesName(guest, name.get()))
-            .toList();
+    List<Guest> rows = view.report().guests();
+    if (name.isPresent()) {
+      // A named guest on shared storage is looked up in the records, which say more.
+      rows =
+          rows.stream()
+              .filter(
+                  it -> it.uuid().isPresent() || it.localDisk().isPresent() || view.store().hangs())
+              .filter(it -> matchesName(it, name.get()))
+              .toList();
+    }
     Optional<String> staleness = view.store().staleness(readAt.or(view.store()::readAt), now);
     if (name.isPresent() && rows.isEmpty()) {
       if (view.store().hangs()) {
@@ -305,7 +290,7 @@ public final class GuestsCommand extends Subcommand {
    */
   private void execute(LeaseholdConfig config, Optional<Report> report, Terminal terminal)
       throws IOException, Failure {
-    GuestStore store = WritableGuests.of(config);
+    GuestStore store = GuestStores.writable(config);
     Instant now = HostPorts.clock().wallTime();
     Optional<String> name = guestName;
     GuestStore.Survey survey = store.survey();
@@ -317,7 +302,7 @@ public final class GuestsCommand extends Subcommand {
     if (pause.isPresent()) {
       Instant until = now.plus(pause.get());
       store.change(
-          name.isPresent() ? one(name, guests).uuid().toString() : machineId(config),
+          name.isPresent() ? one(guests).uuid().toString() : machineId(config),
           // To end a pause, set its end to 1970, which is in the past by the clock of every host.
           policy -> policy.withPause(until.equals(now) ? Instant.EPOCH : until));
       String whose =
@@ -327,7 +312,7 @@ public final class GuestsCommand extends Subcommand {
       VisibleEffect.await(config.diskLeaseDir(), terminal);
       terminal.print("failover " + whose + " is " + how + "\n");
     } else if (xml) {
-      GuestRecord guest = one(name, guests);
+      GuestRecord guest = one(called(requireName(), guests));
       if (guest.isForgotten()) {
         terminal.printError(
             ("this definition of guest %s may name older images than it has used last, because its"
@@ -335,11 +320,9 @@ public final class GuestsCommand extends Subcommand {
                     + " newer data.\nIf a host still defines the guest, start it there instead.")
                 .formatted(Printable.line(guest.guest().name())));
       }
+      Optional<GuestStore.RecordWithArchive> kept = store.kept(guest.uuid());
       terminal.print(
-          newestXml(
-              store
-                  .kept(guest.uuid())
-                  .orElseThrow(() -> new IOException("its definition is damaged"))));
+          newestXml(kept.orElseThrow(() -> new IOException("its definition is damaged"))));
     } else if (name.isPresent() && !guests.getFirst().isListed()) {
       throw new Failure(ExitCode.NO_INPUT, notListedReason(guests.getFirst()));
     } else {
@@ -401,10 +384,20 @@ public final class GuestsCommand extends Subcommand {
     return new String(xml.orElse(new byte[0]), StandardCharsets.UTF_8);
   }
 
-  static GuestRecord one(Optional<String> name, List<GuestRecord> guests) throws UsageException {
-    if (name.isEmpty()) {
-      throw new UsageException(MISSING);
-    }
+  /** Finds the guest with a name or a UUID among those that are neither deleted nor forgotten. */
+  static Optional<GuestRecord> listed(String guest, List<GuestRecord> records)
+      throws UsageException {
+    List<GuestRecord> found =
+        records.stream().filter(it -> it.isListed() && it.matchesName(guest)).toList();
+    return found.isEmpty() ? Optional.empty() : Optional.of(one(found));
+  }
+
+  private String requireName() throws UsageException {
+    return guestName.orElseThrow(() -> new UsageException(MISSING));
+  }
+
+  /** Returns the only record that a name has matched, and fails if there are several. */
+  private static GuestRecord one(List<GuestRecord> guests) throws UsageException {
     if (guests.size() > 1) {
       throw new UsageException(
           guests.stream()
@@ -444,25 +437,18 @@ public final class GuestsCommand extends Subcommand {
         Optional<Report> report,
         Instant now) {
       Map<UUID, Guest> reported = new HashMap<>();
-      report
-          .map(Report::guests)
-          .orElse(List.of())
-          .forEach(row -> row.uuid().ifPresent(uuid -> reported.put(uuid, row)));
-      return new Listing(
-          records.stream()
-              .map(
-                  record ->
-                      Optional.ofNullable(reported.get(record.uuid()))
-                          .filter(row -> row.host().equals(record.run().host()))
-                          .orElseGet(() -> unreported(record)))
-              .toList(),
-          records.stream()
-              .map(
-                  record ->
-                      GuestHistory.of(record, it -> policies.getOrDefault(it, Policy.DEFAULT), now))
-              .toList(),
-          Optional.empty(),
-          Optional.empty());
+      for (Guest row : report.map(Report::guests).orElse(List.of())) {
+        row.uuid().ifPresent(uuid -> reported.put(uuid, row));
+      }
+      List<Guest> rows = new ArrayList<>();
+      List<GuestHistory> histories = new ArrayList<>();
+      for (GuestRecord record : records) {
+        Guest row = reported.get(record.uuid());
+        rows.add(row != null && row.host().equals(record.run().host()) ? row : unreported(record));
+        histories.add(
+            GuestHistory.of(record, it -> policies.getOrDefault(it, Policy.DEFAULT), now));
+      }
+      return new Listing(rows, histories, Optional.empty(), Optional.empty());
     }
 
     void print(LeaseholdConfig config, boolean json, Terminal terminal) {
@@ -481,12 +467,8 @@ public final class GuestsCommand extends Subcommand {
                 .map(guest::because)
                 .orElse(guest);
         rows.add(row);
-        all.add(
-            new GuestJson(
-                row,
-                history.map(GuestHistory::since),
-                history.map(GuestHistory::restarts).orElse(List.of()),
-                paused));
+        List<Instant> restarts = history.map(GuestHistory::restarts).orElse(List.of());
+        all.add(new GuestJson(row, history.map(GuestHistory::since), restarts, paused));
       }
       if (!config.restarts().isOn() && rows.stream().anyMatch(row -> row.uuid().isPresent())) {
         terminal.printError(
@@ -497,13 +479,8 @@ public final class GuestsCommand extends Subcommand {
       }
       String directory = config.diskLeaseDir();
       if (json) {
-        terminal.print(
-            Json.indented(
-                new ListJson(
-                    directory,
-                    all,
-                    staleness,
-                    readAt.map(at -> at.truncatedTo(ChronoUnit.SECONDS)))));
+        Optional<Instant> asOf = readAt.map(at -> at.truncatedTo(ChronoUnit.SECONDS));
+        terminal.print(Json.indented(new ListJson(directory, all, staleness, asOf)));
       } else {
         String advice = config.restarts().isOn() ? "" : "; enable HA: leasehold ha on";
         terminal.printWrapped(

@@ -2,8 +2,8 @@
 package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.cli.cluster.Configuration;
+import dev.leasehold.cli.cluster.GuestStores;
 import dev.leasehold.cli.cluster.SettingsCommand;
-import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cli.local.WatchedRead;
 import dev.leasehold.cli.view.StatusText;
@@ -11,7 +11,6 @@ import dev.leasehold.cli.view.Table;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.RestartPolicy.Scope;
-import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
@@ -24,9 +23,7 @@ import dev.leasehold.ha.record.Policy;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.Report;
-import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
@@ -80,12 +77,12 @@ public final class HaCommand extends Subcommand {
 
   @Override
   public int run(Terminal terminal) throws Failure {
-    LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    LeaseholdConfig config = Configuration.readUsual().config();
     if (group.isPresent() && (subject.isEmpty() || !group.get().matches(GROUP))) {
       throw new UsageException(
           "--apart needs a GUEST, and a group whose name has only letters, digits and ._-");
     }
-    GuestStore store = WritableGuests.of(config);
+    GuestStore store = GuestStores.writable(config);
     try {
       if (subject.isEmpty()) {
         show(config, store, terminal);
@@ -95,14 +92,8 @@ public final class HaCommand extends Subcommand {
         change(config, store, terminal);
       }
       return ExitCode.OK.number();
-    } catch (ClusterKeyException e) {
-      throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
     } catch (IOException e) {
-      throw new Failure(
-          ExitCode.IO_ERROR,
-          "the guests in %s: %s%nRun this as root, with the lease directory mounted."
-              .formatted(config.diskLeaseDir(), Reason.of(e)),
-          e);
+      throw GuestStores.failure(e, config);
     }
   }
 
@@ -182,21 +173,15 @@ public final class HaCommand extends Subcommand {
   /** Says why a guest could not fail over now, as far as its record and the daemon tell. */
   private static Optional<String> obstacle(UUID guest, LeaseholdConfig config, GuestStore store)
       throws IOException {
-    return store
-        .record(guest)
-        .map(it -> it.guest().hostBinding())
-        .filter(it -> !it.isEmpty())
-        .map("it has "::concat)
-        .or(
-            () ->
-                VisibleEffect.freshReport(config.diskLeaseDir()).stream()
-                    .flatMap(it -> it.guests().stream())
-                    .filter(
-                        it ->
-                            it.uuid().equals(Optional.of(guest))
-                                && it.ha() == Report.Guest.Ha.BLOCKED)
-                    .map(Report.Guest::cause)
-                    .findFirst());
+    String binding = store.record(guest).map(it -> it.guest().hostBinding()).orElse("");
+    if (!binding.isEmpty()) {
+      return Optional.of("it has " + binding);
+    }
+    return VisibleEffect.freshReport(config.diskLeaseDir()).stream()
+        .flatMap(it -> it.guests().stream())
+        .filter(it -> it.uuid().equals(Optional.of(guest)) && it.ha() == Report.Guest.Ha.BLOCKED)
+        .map(Report.Guest::cause)
+        .findFirst();
   }
 
   /** Finds a guest on this host, or else among those that have run anywhere in the cluster. */
@@ -205,8 +190,7 @@ public final class HaCommand extends Subcommand {
     if (here.isPresent()) {
       return here.get();
     }
-    List<GuestRecord> known =
-        store.records().stream().filter(it -> it.isListed() && it.matchesName(name)).toList();
+    Optional<GuestRecord> known = GuestsCommand.listed(name, store.records());
     if (known.isEmpty()) {
       throw new Failure(
           ExitCode.NO_INPUT,
@@ -214,7 +198,7 @@ public final class HaCommand extends Subcommand {
                   + " cluster%nRun this on a host where \"virsh list --all\" shows it.")
               .formatted(Printable.line(name)));
     }
-    return GuestsCommand.one(Optional.of(name), known).uuid();
+    return known.get().uuid();
   }
 
   private static void show(LeaseholdConfig config, GuestStore store, Terminal terminal)

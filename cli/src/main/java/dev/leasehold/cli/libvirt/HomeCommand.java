@@ -110,14 +110,14 @@ public final class HomeCommand extends Subcommand {
   }
 
   private static String known(String name, Homes homes) throws Failure {
-    return homes
-        .hostCalled(name)
-        .orElseThrow(
-            () ->
-                new Failure(
-                    ExitCode.NO_INPUT,
-                    "the cluster has no host %s with HA\n\"leasehold status\" shows the hosts."
-                        .formatted(Printable.line(name))));
+    Optional<String> host = homes.hostCalled(name);
+    if (host.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "the cluster has no host %s with HA\n\"leasehold status\" shows the hosts."
+              .formatted(Printable.line(name)));
+    }
+    return host.get();
   }
 
   /** Writes a home into a guest's policy. */

@@ -63,19 +63,14 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
   private Requester.Asked request(
       GuestRecord guest, String target, FailoverFacts facts, Set<Request.Flag> options)
       throws IOException, Failure {
-    return facts.runs(guest)
-        ? new Requester.Asked(
-            host.daemonOf(guest.run().host(), facts),
-            Request.Kind.MOVE,
-            guest.uuid(),
-            Optional.of(target),
-            options)
-        : new Requester.Asked(
-            host.daemonOf(target, facts),
-            Request.Kind.FETCH,
-            guest.uuid(),
-            Optional.empty(),
-            options);
+    if (facts.runs(guest)) {
+      Requester.Host source = host.daemonOf(guest.run().host(), facts);
+      return new Requester.Asked(
+          source, Request.Kind.MOVE, guest.uuid(), Optional.of(target), options);
+    }
+    Requester.Host destination = host.daemonOf(target, facts);
+    return new Requester.Asked(
+        destination, Request.Kind.FETCH, guest.uuid(), Optional.empty(), options);
   }
 
   /**
@@ -106,7 +101,7 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
           names.put(request(guest, home.orElseThrow(), facts, options), name);
         }
       } catch (Failure e) {
-        obstacle = String.valueOf(e.getMessage()).lines().findFirst();
+        obstacle = Optional.of(e.firstLine());
       }
       if (obstacle.isPresent()) {
         host.print(RequestOutcome.Code.STAYS_ON.of(name, guest.run().host(), obstacle.get()));

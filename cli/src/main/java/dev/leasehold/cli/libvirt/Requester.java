@@ -2,11 +2,10 @@
 package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.cli.cluster.Configuration;
-import dev.leasehold.cli.cluster.WritableGuests;
+import dev.leasehold.cli.cluster.GuestStores;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
@@ -85,7 +84,7 @@ final class Requester {
     this.config = config;
     this.terminal = terminal;
     this.store =
-        config.restarts().isOn() ? Optional.of(WritableGuests.of(config)) : Optional.empty();
+        config.restarts().isOn() ? Optional.of(GuestStores.writable(config)) : Optional.empty();
     this.machine =
         store.isPresent()
             ? ThisMachine.of(StateDirectory.path(), config, HostPorts.system().networkCards())
@@ -104,22 +103,15 @@ final class Requester {
 
   /** Runs work on this host, and turns its faults into messages. */
   static int run(Terminal terminal, Work work) throws Failure {
-    if (!OwnDirectory.isRoot()) {
-      throw new Failure(
-          ExitCode.NO_PERMISSION,
-          "only root can move, start, stop or change guests\nRun this with sudo.");
-    }
-    LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    OwnDirectory.requireRoot("move, start, stop or change guests");
+    LeaseholdConfig config = Configuration.readUsual().config();
     try {
       return work.run(new Requester(config, terminal));
-    } catch (ClusterKeyException e) {
-      throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
     } catch (IOException e) {
-      throw new Failure(
-          ExitCode.IO_ERROR,
+      throw GuestStores.failure(
+          e,
           "the command cannot continue: %s\nSee \"leasehold status\", and run this again."
-              .formatted(Reason.of(e)),
-          e);
+              .formatted(Reason.of(e)));
     }
   }
 
@@ -222,12 +214,8 @@ final class Requester {
       return ask(daemonOf(machine.name()), kind, process.get(), Optional.empty(), flags);
     }
     GuestRecord record = requireRecord(guest);
-    return ask(
-        daemonOf(runs(record) ? record.run().host() : machine.name()),
-        kind,
-        record.uuid(),
-        Optional.empty(),
-        flags);
+    String host = runs(record) ? record.run().host() : machine.name();
+    return ask(daemonOf(host), kind, record.uuid(), Optional.empty(), flags);
   }
 
   /**
@@ -411,13 +399,14 @@ final class Requester {
 
   /** Reads the record of a guest that does not run on this host, and fails if it has none. */
   GuestRecord requireRecord(String guest) throws IOException, Failure {
-    return recordCalled(guest)
-        .orElseThrow(
-            () ->
-                new Failure(
-                    ExitCode.NO_INPUT,
-                    "guest %s does not run on this host, and has no record\nSee \"leasehold guests\", or use virsh on the guest's host."
-                        .formatted(Printable.line(guest))));
+    Optional<GuestRecord> record = recordCalled(guest);
+    if (record.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "guest %s does not run on this host, and has no record\nSee \"leasehold guests\", or use virsh on the guest's host."
+              .formatted(Printable.line(guest)));
+    }
+    return record.get();
   }
 
   /**
@@ -435,19 +424,17 @@ final class Requester {
 
   /** Returns the id of the machine that has last had a host name, in a cluster with HA. */
   String machineOf(String host) throws IOException, Failure {
-    if (host.equalsIgnoreCase(machine.name())) {
+    if (isHere(host)) {
       return machine.id();
     }
-    return store
-        .orElseThrow()
-        .offerOf(host)
-        .map(GuestStore.Offer::machine)
-        .orElseThrow(
-            () ->
-                new Failure(
-                    ExitCode.NO_INPUT,
-                    "no host with HA is called %s\nSee \"leasehold status\"."
-                        .formatted(Printable.line(host))));
+    Optional<GuestStore.Offer> offer = store.orElseThrow().offerOf(host);
+    if (offer.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "no host with HA is called %s\nSee \"leasehold status\"."
+              .formatted(Printable.line(host)));
+    }
+    return offer.get().machine();
   }
 
   /**
@@ -456,12 +443,7 @@ final class Requester {
    * @throws Failure if several guests have that name
    */
   Optional<GuestRecord> recordCalled(String guest) throws IOException, Failure {
-    List<GuestRecord> all = store.isPresent() ? store.get().records() : List.of();
-    List<GuestRecord> found =
-        all.stream().filter(it -> it.isListed() && it.matchesName(guest)).toList();
-    return found.isEmpty()
-        ? Optional.empty()
-        : Optional.of(GuestsCommand.one(Optional.of(guest), found));
+    return GuestsCommand.listed(guest, store.isPresent() ? store.get().records() : List.of());
   }
 
   /** Prints for how long slow storage will pause guests; false if the pause is short. */
@@ -530,13 +512,9 @@ final class Requester {
   }
 
   private void progress(String line) {
-    if (line.isEmpty()) {
-      return;
-    }
     if (terminal.showsProgress()) {
       terminal.progress(Printable.line(line));
-    } else if (!line.equals(lastLine)
-        && System.nanoTime() - lastLineAt >= PROGRESS_INTERVAL.toNanos()) {
+    } else if (!line.equals(lastLine) && isOver(lastLineAt, PROGRESS_INTERVAL)) {
       printLine(line);
     }
   }

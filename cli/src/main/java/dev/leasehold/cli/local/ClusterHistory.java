@@ -96,16 +96,14 @@ public record ClusterHistory(List<ClusterHistory.Entry> entries, Optional<String
       // What the store has dropped of this host's events is no gap while its own file has it.
       Instant keptSince =
           part.host().equals(self) && !own.isEmpty() ? own.getFirst().at() : Instant.MAX;
-      List<DaemonEvent> events = part.events();
-      all =
-          interleaved(
-              events.stream()
-                  .filter(event -> !known.contains(event))
-                  .map(event -> new Entry(part.host(), event))
-                  .filter(entry -> !entry.isGap() || entry.event.at().isBefore(keptSince))
-                  .toList(),
-              all);
-      known.addAll(events); // A host that was renamed has its earlier events in two parts.
+      List<Entry> further =
+          part.events().stream()
+              .filter(event -> !known.contains(event))
+              .map(event -> new Entry(part.host(), event))
+              .filter(entry -> !entry.isGap() || entry.event.at().isBefore(keptSince))
+              .toList();
+      all = interleaved(further, all);
+      known.addAll(part.events()); // A host that was renamed has its earlier events in two parts.
     }
     Stream<Entry> openGaps =
         shared.missing().entrySet().stream()

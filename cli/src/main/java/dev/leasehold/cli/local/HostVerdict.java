@@ -165,7 +165,7 @@ record HostVerdict(LeaseUsage usage, List<Problem> problems) {
   static HostVerdict ofRuns(OwnRuns own, List<SeenHost> hosts) {
     List<SeenHost> runs =
         hosts.stream()
-            .filter(host -> own.named(host.signed()).filter(HostVerdict::isAlive).isPresent())
+            .filter(host -> own.named(host.signed()).filter(RunRecord::isAlive).isPresent())
             .toList();
     Optional<SeenHost> unresponsive =
         runs.stream()
@@ -186,11 +186,5 @@ record HostVerdict(LeaseUsage usage, List<Problem> problems) {
     return runs.isEmpty()
         ? healthy(false, "nothing of this host uses this directory now")
         : healthy(true, "protected: " + those + " of \"leasehold run\" on this host");
-  }
-
-  /** Whether the supervisor or the command of a {@code leasehold run} is alive. */
-  private static boolean isAlive(RunRecord run) {
-    return LocalHost.isAlive(run.supervisor())
-        || run.command().filter(LocalHost::isAlive).isPresent();
   }
 }

@@ -3,6 +3,7 @@ package dev.leasehold.cli.local;
 
 import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
@@ -58,16 +59,20 @@ public record LocalHost(
    */
   public static LocalHost ask(LeaseDirectory directory) {
     DaemonAnswer daemon = DaemonInquiry.ask(directory, System.getenv());
-    return new LocalHost(
-        directory,
-        daemon,
-        NotedHolders.read(daemon.socket(), HostPorts.processes()),
-        daemon.reportIfAnswered().filter(DaemonReport::storageHangs).isPresent()
-            ? Responsiveness.NEVER
-            : directory.isDefault()
-                ? Responsiveness.SOON
-                : DaemonInquiry.storage(directory, daemon),
-        LossFile.read(daemon.socket()));
+    Optional<NotedHolders> noted = NotedHolders.read(daemon.socket(), HostPorts.processes());
+    Responsiveness storage = Responsiveness.SOON;
+    if (daemon.reportIfAnswered().filter(DaemonReport::storageHangs).isPresent()) {
+      storage = Responsiveness.NEVER;
+    } else if (!directory.isDefault()) {
+      storage = DaemonInquiry.storage(directory, daemon);
+    }
+    return new LocalHost(directory, daemon, noted, storage, LossFile.read(daemon.socket()));
+  }
+
+  /** Whether an answer has all problems of the daemon. A daemon that is absent has none. */
+  public static boolean isComplete(DaemonAnswer answer) {
+    return !(answer instanceof DaemonAnswer.NoAnswer)
+        && answer.problems(ProblemKind.REPORT_UNAVAILABLE).isEmpty();
   }
 
   /** Whether the directory's storage is known to hang, so that it must not be read. */
@@ -180,14 +185,10 @@ public record LocalHost(
             .anyMatch(space -> space.renewed().member().equals(member));
   }
 
-  static boolean isAlive(ProcessId id) {
-    return HostPorts.processes().isAlive(id);
-  }
-
   /** Finds out what became of the holders that were told to stop. */
   StopOutcomes outcomes() {
     return new StopOutcomes(
-        LocalHost::isAlive,
+        HostPorts.processes()::isAlive,
         id -> noted().isEmpty() || liveHolders().anyMatch(one -> one.process().equals(id)));
   }
 

@@ -38,9 +38,14 @@ public final class LocalLeaseLines {
       }
     }
     List<LeaseLine> leases = new ArrayList<>();
-    holders.forEach(
-        (path, its) -> leases.add(new LeaseLine(Disk.leaseName(path), Optional.of(path), its)));
+    holders.forEach((path, its) -> leases.add(lease(Disk.leaseName(path), Optional.of(path), its)));
     return leases;
+  }
+
+  private static LeaseLine lease(String name, Optional<String> disk, List<HolderLine> holders) {
+    List<HolderNote> guests =
+        holders.stream().flatMap(it -> it.note().stream()).filter(HolderNote::guest).toList();
+    return new LeaseLine(name, disk, guests, holders, false, Optional.empty());
   }
 
   private static HolderLine holder(RunRecord run, Disk disk) {
@@ -71,13 +76,7 @@ public final class LocalLeaseLines {
     List<LeaseLine> leases = new ArrayList<>();
     holders.forEach(
         (name, its) ->
-            leases.add(
-                new LeaseLine(name, host.lease(name).flatMap(LeaseSnapshot::diskPath), its)
-                    .withGuests(
-                        its.stream()
-                            .flatMap(it -> it.note().stream())
-                            .filter(HolderNote::guest)
-                            .toList())));
+            leases.add(lease(name, host.lease(name).flatMap(LeaseSnapshot::diskPath), its)));
     return leases;
   }
 

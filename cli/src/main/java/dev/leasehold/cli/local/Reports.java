@@ -121,13 +121,9 @@ public final class Reports {
 
   private Reported make(HostKnowledge host, Detail detail, LeaseQuery query) throws Failure {
     try {
+      Question question = new Question(directory.path(), detail, query);
       return maker
-          .answer(
-              new Question(directory.path(), detail, query),
-              host,
-              () -> host,
-              Optional.empty(),
-              () -> {})
+          .answer(question, host, () -> host, Optional.empty(), () -> {})
           .map(report -> new Reported(directory, report))
           .orElseThrow(() -> new IOException("the search of its leases has taken too long"));
     } catch (IOException e) {

@@ -48,7 +48,7 @@ public final class WatchedRead {
    */
   public static <E extends Exception> Optional<String> of(LeaseholdConfig config, Read<E> read)
       throws Failure, E {
-    LeaseDirectory store = new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON);
+    LeaseDirectory store = LeaseDirectory.ofDaemon(config.diskLeaseDir());
     Optional<StoreReport> reported = reported(store);
     if (reported.isEmpty() && LocalHost.ask(store).storageHangs()) {
       return Optional.of(StoreReport.Fault.hanging(store.path()).message());

@@ -80,24 +80,18 @@ final class FirewallPart {
             .toList();
     List<Rule> rules = new ArrayList<>();
     for (String zone : zones) {
-      String target =
-          programs
-              .run("firewall-cmd", "--permanent", "--zone=" + zone, "--get-target")
-              .out()
-              .strip();
+      HostPrograms.Result target =
+          programs.run("firewall-cmd", "--permanent", "--zone=" + zone, "--get-target");
       // Such a zone accepts all packets, or is meant to accept none.
-      if (target.equals("ACCEPT") || Set.of("drop", "block").contains(zone)) {
+      if (target.out().strip().equals("ACCEPT") || Set.of("drop", "block").contains(zone)) {
         continue;
       }
       for (String lasting : List.of("", " --permanent")) {
         String command = "firewall-cmd" + lasting + " --zone=" + zone;
         String udp = "-port=" + port + "/udp";
         if (!programs.succeeds(tokens(command + " --query" + udp))) {
-          rules.add(
-              new Rule(
-                  "firewalld's zone " + zone,
-                  command + " --add" + udp,
-                  command + " --remove" + udp));
+          String firewall = "firewalld's zone " + zone;
+          rules.add(new Rule(firewall, command + " --add" + udp, command + " --remove" + udp));
         }
       }
     }

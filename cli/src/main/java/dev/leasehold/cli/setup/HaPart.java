@@ -5,6 +5,7 @@ import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.SettingsCommand;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.libvirt.check.SymbolicLinkCheck;
@@ -62,7 +63,7 @@ final class HaPart {
       }
     } else if (site.hasDefaults() && !site.isConfigured()) {
       // The daemon takes the setting from the store, so this step has no work of its own.
-      plan.step(line("this host takes part in the cluster's HA", site), _ -> {});
+      plan.announce(line("this host takes part in the cluster's HA", site));
     }
   }
 
@@ -89,12 +90,10 @@ final class HaPart {
     } else if (!site.settings().switchesHaOn()) {
       plan.stepAfterJoin(
           switchedOn(site),
-          terminal ->
-              SettingsCommand.set(
-                  Configuration.read(Optional.empty()).config(),
-                  Key.RESTART_GUESTS,
-                  ALL,
-                  terminal));
+          terminal -> {
+            LeaseholdConfig config = Configuration.readUsual().config();
+            SettingsCommand.set(config, Key.RESTART_GUESTS, ALL, terminal);
+          });
     }
   }
 

@@ -46,11 +46,8 @@ final class KeyPart {
       if (mismatch.isPresent()) {
         throw new Failure(
             ExitCode.BAD_DATA,
-            "the file of --key-file "
-                + mismatch.get()
-                + "\nCopy "
-                + file
-                + " from a host of this cluster.");
+            "the file of --key-file %s\nCopy %s from a host of this cluster."
+                .formatted(mismatch.get(), file));
       }
       plan.step(
           "the cluster key is taken from --key-file (" + file + ")",
@@ -111,12 +108,12 @@ final class KeyPart {
   /** The key of this host is never replaced, because the key ids in the store may be forged. */
   private static void noteForeignKey(Plan plan, SiteSurvey site) {
     try {
-      mismatch(ClusterKey.read(site.machine().keyFile()), site)
-          .ifPresent(
-              message ->
-                  plan.addManualStep(
-                      "this host %s. If that is the key of the other hosts, run here: %s"
-                          .formatted(message, ClusterKey.FETCH)));
+      Optional<String> mismatch = mismatch(ClusterKey.read(site.machine().keyFile()), site);
+      if (mismatch.isPresent()) {
+        plan.addManualStep(
+            "this host %s. If that is the key of the other hosts, run here: %s"
+                .formatted(mismatch.get(), ClusterKey.FETCH));
+      }
     } catch (ClusterKeyException e) {
       plan.addManualStep(Reason.of(e));
     }
@@ -206,15 +203,9 @@ final class KeyPart {
     Optional<ClusterKey> key = result.isOk() ? ClusterKey.parse(result.out()) : Optional.empty();
     if (key.isEmpty()) {
       // Standard output is never shown, because it may have the key among other text.
-      String cause =
-          result.isOk()
-              ? "its answer is not a cluster key"
-              : result
-                  .err()
-                  .strip()
-                  .lines()
-                  .reduce((_, last) -> last)
-                  .orElse("exit code " + result.code());
+      List<String> errors = result.err().strip().lines().toList();
+      String error = errors.isEmpty() ? "exit code " + result.code() : errors.getLast();
+      String cause = result.isOk() ? "its answer is not a cluster key" : error;
       terminal.printError(
           "the cluster key was not fetched from " + host + ": " + Printable.line(cause));
     }

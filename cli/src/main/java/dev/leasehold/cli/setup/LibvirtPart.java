@@ -29,7 +29,7 @@ import java.util.List;
 import java.util.Optional;
 
 /** Plans what every host gets: the daemon, and a libvirt that asks it for the leases of disks. */
-final class LibvirtPart {
+record LibvirtPart(HostPrograms programs) {
   private static final ConfLine DIRECTORY = new ConfLine(ConfigFiles.LEASEHOLD, "disk_lease_dir");
   private static final ConfLine MANAGER =
       new ConfLine(ConfigFiles.LIBVIRT.resolve("qemu.conf"), "lock_manager");
@@ -46,12 +46,6 @@ final class LibvirtPart {
       List.of(
           "/etc/systemd/system/virtlockd.socket.d/leasehold.conf",
           "/etc/systemd/system/virtlockd.service.d/leasehold.conf");
-
-  private final HostPrograms programs;
-
-  LibvirtPart(HostPrograms programs) {
-    this.programs = programs;
-  }
 
   /** Whether libvirt asks through its sanlock plugin. */
   static boolean usesPlugin() throws Failure {
@@ -193,7 +187,7 @@ final class LibvirtPart {
     }
     // The daemon gives these leases by itself, so the steps have no work of their own.
     withoutLeases(leases)
-        .forEach(guest -> plan.step("guest " + guest + " gets its leases while it runs", _ -> {}));
+        .forEach(guest -> plan.announce("guest " + guest + " gets its leases while it runs"));
   }
 
   /** Guests that run and write to disks, and have no leases of the daemon. */

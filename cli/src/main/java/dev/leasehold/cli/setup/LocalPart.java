@@ -6,6 +6,7 @@ import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
 import dev.leasehold.ondisk.ShellWord;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,14 +45,7 @@ final class LocalPart {
     Set<String> confirmed = new LinkedHashSet<>();
     for (String given : named) {
       String directory = Path.of(given).toAbsolutePath().normalize().toString();
-      Optional<String> fault =
-          disks
-              .exposure(directory)
-              .or(
-                  () ->
-                      Optional.of("missing")
-                          .filter(_ -> given.isEmpty() || !Files.exists(Path.of(directory))))
-              .or(() -> Optional.of("named with a space").filter(_ -> !directory.matches("\\S+")));
+      Optional<String> fault = disks.exposure(directory).or(() -> faultOfName(given, directory));
       if (fault.isPresent()) {
         throw new Failure(
             ExitCode.BAD_CONFIGURATION,
@@ -66,7 +60,7 @@ final class LocalPart {
               .formatted(Printable.line(directory));
       if (directory.matches("\\S+")
           && confirmed.stream().noneMatch(Path.of(directory)::startsWith)
-          && ask.apply(question).filter(it -> it.strip().matches("(?i)y|yes")).isPresent()) {
+          && ask.apply(question).filter(Terminal::isYes).isPresent()) {
         confirmed.add(directory);
       }
     }
@@ -74,14 +68,21 @@ final class LocalPart {
     return List.copyOf(confirmed);
   }
 
+  private static Optional<String> faultOfName(String given, String directory) {
+    if (given.isEmpty() || !Files.exists(Path.of(directory))) {
+      return Optional.of("missing");
+    }
+    return directory.matches("\\S+") ? Optional.empty() : Optional.of("named with a space");
+  }
+
   static void addTo(Plan plan, SiteSurvey site, List<String> confirmed, List<String> proposed) {
-    proposed.stream()
-        .filter(it -> confirmed.stream().noneMatch(Path.of(it)::startsWith))
-        .forEach(
-            it ->
-                plan.note(
-                    "%s looks local. If no other host can reach it, add --local %s: its guests then start and run without the lease store."
-                        .formatted(it, ShellWord.of(it))));
+    for (String directory : proposed) {
+      if (confirmed.stream().noneMatch(Path.of(directory)::startsWith)) {
+        plan.note(
+            "%s looks local. If no other host can reach it, add --local %s: its guests then start and run without the lease store."
+                .formatted(directory, ShellWord.of(directory)));
+      }
+    }
     if (!confirmed.isEmpty()) {
       String all =
           Stream.concat(site.config().localDirectories().stream(), confirmed.stream())

@@ -42,6 +42,11 @@ final class Plan {
     steps.add(new Step(description, work));
   }
 
+  /** Adds the line for a change that another step or the daemon makes. */
+  void announce(String description) {
+    step(description, _ -> {});
+  }
+
   /** Adds a step that needs a daemon which has joined the store. */
   void stepAfterJoin(String description, Work work) {
     stepsAfterJoin.add(new Step(description, work));

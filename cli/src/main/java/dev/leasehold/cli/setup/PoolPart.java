@@ -96,13 +96,8 @@ final class PoolPart {
             if (existing.isEmpty()) {
               programs.runOrFail(virsh("pool-define-as", name, "dir", "--target", directory));
             }
-            if (!programs
-                .run(virsh("pool-list", "--name"))
-                .out()
-                .lines()
-                .map(String::strip)
-                .toList()
-                .contains(name)) {
+            String active = programs.run(virsh("pool-list", "--name")).out();
+            if (active.lines().map(String::strip).noneMatch(name::equals)) {
               programs.runOrFail(virsh("pool-start", name));
             }
             programs.runOrFail(virsh("pool-autostart", name));

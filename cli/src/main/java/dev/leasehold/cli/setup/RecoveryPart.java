@@ -27,11 +27,9 @@ import dev.leasehold.storage.StorageException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.stream.Stream;
 
 /**
  * The part of the setup that shows a {@link HostRecovery}, has it confirmed, and stops the daemon
@@ -147,8 +145,7 @@ final class RecoveryPart {
     requireNoGuest();
     HostRecovery.Steps steps = recovery.plan(damage, options.off, scratch);
     warnOfUnknownHosts(steps.hosts());
-    terminal.print(
-        planText(steps.restoredTo(), steps.examined(), steps.guests().machine(), steps.awaited()));
+    terminal.print(planText(steps));
     if (options.dryRun || !askForConfirmation()) {
       return false;
     }
@@ -195,25 +192,24 @@ final class RecoveryPart {
 
   // ---- the question ----
 
-  private String planText(
-      Optional<Instant> restoredTo, List<RestoredGuest> guests, String id, List<String> awaited) {
+  private String planText(HostRecovery.Steps steps) throws IOException {
     Plan plan = new Plan();
-    restoredTo.ifPresent(
-        at ->
-            plan.note(
-                "its records are from " + ClockTime.of(at, HostPorts.clock().wallTime()) + "."));
-    Stream.of(
-            Stream.of("this host rejoins the cluster, which keeps its key and its settings"),
-            guests.stream().map(it -> "guest " + it.name() + " " + outcome(it, id)),
-            Stream.of("saved memory of these guests is put aside, and all that is replaced is kept")
-                .filter(_ -> !guests.isEmpty()),
-            options.off.stream().map(it -> "host " + it + " counts as powered off"),
-            Stream.of(
-                    "no guest with a shared disk starts until this command has also run on "
-                        + String.join(", ", awaited))
-                .filter(_ -> !awaited.isEmpty()))
-        .flatMap(it -> it)
-        .forEach(line -> plan.step(line, _ -> {}));
+    Optional<String> age =
+        steps.restoredTo().map(at -> ClockTime.of(at, HostPorts.clock().wallTime()));
+    age.ifPresent(time -> plan.note("its records are from " + time + "."));
+    plan.announce("this host rejoins the cluster, which keeps its key and its settings");
+    for (RestoredGuest guest : steps.examined()) {
+      plan.announce("guest " + guest.name() + " " + outcome(guest, steps.guests().machine()));
+    }
+    if (!steps.examined().isEmpty()) {
+      plan.announce("saved memory of these guests is put aside, and all that is replaced is kept");
+    }
+    options.off.forEach(host -> plan.announce("host " + host + " counts as powered off"));
+    if (!steps.awaited().isEmpty()) {
+      plan.announce(
+          "no guest with a shared disk starts until this command has also run on "
+              + String.join(", ", steps.awaited()));
+    }
     return plan.text();
   }
 

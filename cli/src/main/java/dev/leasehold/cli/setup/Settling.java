@@ -3,6 +3,7 @@ package dev.leasehold.cli.setup;
 
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.libvirt.FailoverInquiry;
+import dev.leasehold.cli.local.LocalHost;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -31,26 +32,15 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /** Waits until the changes of a setup have taken effect, so that its last line is true. */
-final class Settling {
+record Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
   /** The longest time to wait for the daemon, whose join takes several io timeouts. */
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
   private static final Duration POLL = Duration.ofMillis(500);
-
-  private final SetupHost machine;
-  private final LeaseDirectory leases;
-  private final Terminal terminal;
-
-  Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
-    this.machine = machine;
-    this.leases = leases;
-    this.terminal = terminal;
-  }
 
   /**
    * Waits until the daemon has joined, and returns false after a timeout or an obstacle. No guest
@@ -85,7 +75,7 @@ final class Settling {
     boolean joined = awaitJoin();
     terminal.print(plan.conclusion(joined));
     // The configuration is read again, because it now has the cluster's settings.
-    LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    LeaseholdConfig config = Configuration.readUsual().config();
     if (joined && !LibvirtPart.usesPlugin()) {
       terminal.progress("waiting until the running guests have their leases");
       await(TIMEOUT, this::haveGuestsSettled);
@@ -123,13 +113,9 @@ final class Settling {
       terminal.print((status.out() + status.err()).lines().findFirst().orElse("") + "\n");
     }
     printToDo(plan.toDo().isEmpty() ? missingForHa() : plan.toDo(), terminal);
-    printToDo(
-        FailoverInquiry.tryConnections(
-                leases, Configuration.read(Optional.empty()).config(), terminal)
-            .stream()
-            .map(it -> it.cause() + "; " + it.remedy())
-            .toList(),
-        terminal);
+    List<Problem> connections =
+        FailoverInquiry.tryConnections(leases, Configuration.readUsual().config(), terminal);
+    printToDo(connections.stream().map(it -> it.cause() + "; " + it.remedy()).toList(), terminal);
     boolean isSetUp = joined && status.code() == ExitCode.NO.number() && areOnlyGuestsDown();
     int code = isSetUp ? ExitCode.OK.number() : status.code();
     return guests.isEmpty() ? plan.exitCode(code) : ExitCode.NO.number();
@@ -174,7 +160,7 @@ final class Settling {
   }
 
   private List<String> missingForHa() throws Failure {
-    LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    LeaseholdConfig config = Configuration.readUsual().config();
     return config.restarts().optsOut() && HaPart.optOut(machine).isOurs()
         ? List.of()
         : FailoverInquiry.missingHere(leases, config).stream()
@@ -288,10 +274,7 @@ final class Settling {
     long end = System.nanoTime() + timeout.toNanos();
     while (true) {
       DaemonAnswer answer = daemon.get();
-      boolean isMissing =
-          answer instanceof DaemonAnswer.NoAnswer
-              || !answer.problems(ProblemKind.REPORT_UNAVAILABLE).isEmpty();
-      if ((!isMissing && condition.test(answer)) || System.nanoTime() >= end) {
+      if ((LocalHost.isComplete(answer) && condition.test(answer)) || System.nanoTime() >= end) {
         return answer;
       }
       HostPorts.pause().sleep(POLL);

@@ -12,10 +12,10 @@ import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
-import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.area.LockspaceAreaReader;
+import dev.leasehold.console.area.LockspaceImage.Slot;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectory;
@@ -36,7 +36,6 @@ import dev.leasehold.ondisk.HostNames;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalInt;
 import picocli.CommandLine.Command;
@@ -110,9 +109,9 @@ public final class SetupCommand extends Subcommand {
 
   private int setUp(LeaseDirectory leases, Terminal terminal) throws Failure {
     Choices choices = Choices.of(options);
-    ConfigFiles files = Configuration.read(Optional.empty());
+    ConfigFiles files = Configuration.readUsual();
     LeaseholdConfig config = files.config();
-    HostEnvironment host = Configuration.host();
+    HostEnvironment host = Configuration.host(() -> 0);
     LeaseStore store = leases.store();
     LibvirtPart.requireFit(host, config, store);
     Optional<String> preparation = ClusterStores.plan(store, config, risks.topics(), terminal);
@@ -285,7 +284,7 @@ public final class SetupCommand extends Subcommand {
       throw new UsageException(
           "there is no terminal to ask for confirmation: add --yes, or --dry-run");
     }
-    boolean isYes = List.of("y", "yes").contains(answer.get().strip().toLowerCase(Locale.ROOT));
+    boolean isYes = Terminal.isYes(answer.get());
     if (!isYes) {
       terminal.print("Nothing was changed.\n");
     }
@@ -304,15 +303,11 @@ public final class SetupCommand extends Subcommand {
   }
 
   private static List<String> hosts(LeaseDirectory directory) throws Failure {
-    List<String> names = List.of();
-    if (directory.store().hasLockspace()) {
-      try (LockspaceAreaReader reader = LockspaceAreaReader.open(directory, HostPorts.storage())) {
-        names =
-            HostNames.ofCluster(
-                reader.read().notRetired(directory.store().records()).stream()
-                    .map(slot -> slot.record().resourceName()));
-      }
+    if (!directory.store().hasLockspace()) {
+      return List.of();
     }
-    return names;
+    List<Slot> slots =
+        LockspaceAreaReader.readOnce(directory).notRetired(directory.store().records());
+    return HostNames.ofCluster(slots.stream().map(slot -> slot.record().resourceName()));
   }
 }

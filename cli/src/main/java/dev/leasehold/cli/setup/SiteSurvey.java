@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.setup;
 
-import dev.leasehold.cli.cluster.WritableGuests;
+import dev.leasehold.cli.cluster.GuestStores;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.config.ClusterSettings;
@@ -176,7 +176,7 @@ record SiteSurvey(
    */
   private static GuestStore guests(SetupHost machine, LeaseholdConfig config, LeaseStore store) {
     return new GuestStore(
-        store.guestRecords(() -> WritableGuests.claim(config)),
+        store.guestRecords(() -> GuestStores.claim(config)),
         machine.keyFile(),
         machine.state(),
         () -> identityOf(store));
@@ -192,12 +192,8 @@ record SiteSurvey(
 
   /** Notes on this host's disk that it is about to create the cluster with this identity. */
   void beginFounding(UUID identity) throws IOException {
-    machine
-        .notes()
-        .replace(
-            FOUNDING,
-            FOUNDING_KIND.encode(
-                new Fields().put("identity", identity).put("defaults", hasDefaults)));
+    Fields note = new Fields().put("identity", identity).put("defaults", hasDefaults);
+    machine.notes().replace(FOUNDING, FOUNDING_KIND.encode(note));
   }
 
   /** Lets the hosts that are set up later know whether the cluster has the defaults. */

@@ -35,7 +35,7 @@ final class StorePart {
             .orElseGet(() -> wantsLeaseholdFormat(site, choices));
     if (site.lockspace().isEmpty()) {
       // The next step prepares the storage, because formatting a device creates its lockspace.
-      preparation.ifPresent(message -> plan.step(message, _ -> {}));
+      preparation.ifPresent(plan::announce);
       int seconds = ioTimeout.orElse(site.config().ioTimeout());
       plan.step(
           hasLeaseholdFormat
@@ -61,15 +61,11 @@ final class StorePart {
               + " storage, and sanlock's daemon cannot join",
           terminal -> StoresCommand.convert(site.store(), StoreFormat.LEASEHOLD, terminal));
     } else if (choices.outages() == Choices.Choice.DEFAULT) {
+      int seconds = ioTimeout.orElse(site.settings().ioTimeout().orElse(site.config().ioTimeout()));
+      Duration limit = new Timing(seconds, site.config().timing().watchdogFire()).renewalFail();
       plan.note(
           "in sanlock's format, an outage of the storage of more than %d s stops the guests. If no host runs sanlock's daemon, add --survive-outages."
-              .formatted(
-                  new Timing(
-                          ioTimeout.orElse(
-                              site.settings().ioTimeout().orElse(site.config().ioTimeout())),
-                          site.config().timing().watchdogFire())
-                      .renewalFail()
-                      .toSeconds()));
+              .formatted(limit.toSeconds()));
     }
   }
 
@@ -87,13 +83,12 @@ final class StorePart {
               + " leasehold stores convert --to sanlock");
       return;
     }
-    site.store()
-        .deadHostStall()
-        .ifPresent(
-            stall ->
-                plan.note(
-                    "in Leasehold's format, hosts take the stall of %s for an outage, so the guests of a host that loses only its storage can fail over three minutes later than in sanlock's format."
-                        .formatted(stall.fileSystem())));
+    Optional<DeadHostStall> stall = site.store().deadHostStall();
+    if (stall.isPresent()) {
+      plan.note(
+          "in Leasehold's format, hosts take the stall of %s for an outage, so the guests of a host that loses only its storage can fail over three minutes later than in sanlock's format."
+              .formatted(stall.get().fileSystem()));
+    }
   }
 
   private static void create(

@@ -13,6 +13,7 @@ import dev.leasehold.engine.Lease;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LeaseRefusedException;
 import dev.leasehold.engine.LeaseSession;
+import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.resource.CreatePolicy;
 import dev.leasehold.engine.resource.DiskLocation;
@@ -68,13 +69,12 @@ final class Participant implements AutoCloseable {
     try {
       session.make(manager);
       JoinOptions how = JoinOptions.DEFAULT.withOnLoss(OnLoss.TELL_THEN_KILL);
-      this.hostId =
+      String path = session.lockspace();
+      LockspaceView view =
           manager
               .lockspaces()
-              .addLockspace(
-                  RendezvousDirectory.LOCKSPACE, session.lockspace(), 0, AutoHostId.ANY, how)
-              .spec()
-              .hostId();
+              .addLockspace(RendezvousDirectory.LOCKSPACE, path, 0, AutoHostId.ANY, how);
+      this.hostId = view.spec().hostId();
       joined = true;
     } catch (LeaseException e) {
       throw Faults.of(session.lockspace(), e);
@@ -273,11 +273,9 @@ final class Participant implements AutoCloseable {
   }
 
   private LeaseRequest request() {
-    return LeaseRequest.of(
-            ResourceLocation.of(
-                new ResourceId(RendezvousDirectory.LOCKSPACE, Name.of("contended")),
-                DiskLocation.of(session.lease())),
-            HoldMode.EXCLUSIVE)
+    ResourceId id = new ResourceId(RendezvousDirectory.LOCKSPACE, Name.of("contended"));
+    ResourceLocation where = ResourceLocation.of(id, DiskLocation.of(session.lease()));
+    return LeaseRequest.of(where, HoldMode.EXCLUSIVE)
         .creating(CreatePolicy.DEFAULT.withMinHosts(RendezvousDirectory.SLOTS));
   }
 

@@ -31,8 +31,11 @@ import java.util.UUID;
  * <p>Whoever can write the checked directory can move any directory to this name, and can put links
  * into it. So each file of a verification has a name that nothing else has, only such names are
  * removed, and no sector is written before the open file is known to be such a file.
+ *
+ * @param checked the directory whose storage is verified
+ * @param directory the shared directory below it
  */
-final class RendezvousDirectory {
+record RendezvousDirectory(OpenDirectory checked, OpenDirectory directory) {
   static final int SLOTS = 64;
   static final int SECTIONS = 8192;
 
@@ -64,14 +67,6 @@ final class RendezvousDirectory {
     private String fileName() {
       return PREFIX + name().toLowerCase(Locale.ROOT);
     }
-  }
-
-  private final OpenDirectory checked;
-  private final OpenDirectory directory;
-
-  private RendezvousDirectory(OpenDirectory checked, OpenDirectory directory) {
-    this.checked = checked;
-    this.directory = directory;
   }
 
   /** Finds or creates the directory. */

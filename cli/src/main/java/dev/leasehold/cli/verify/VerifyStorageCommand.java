@@ -77,14 +77,9 @@ public final class VerifyStorageCommand extends Subcommand {
     Bounds.check("--seconds", length, 1, 86_400);
     Bounds.check("--io-timeout", ioTimeout, 1, 255);
     Path directory = Path.of(named).toAbsolutePath();
+    int seconds = (int) length.toSeconds();
     Trial trial =
-        new Trial(
-            directory,
-            hosts,
-            (int) length.toSeconds(),
-            (int) ioTimeout.toSeconds(),
-            terminal,
-            new Results());
+        new Trial(directory, hosts, seconds, (int) ioTimeout.toSeconds(), terminal, new Results());
     trial.run();
     terminal.endProgress();
     if (hosts > 1) {

@@ -34,18 +34,16 @@ final class DownGuest {
   }
 
   private static Optional<WhyAnswer> byState(Report report, Guest guest, Instant now) {
+    String state =
+        switch (guest.state()) {
+          case FAILED -> "is DOWN";
+          case UNKNOWN -> "may be down";
+          default -> "is " + GuestText.state(guest, now);
+        };
+    String cause = guest.cause().isEmpty() ? "" : ": " + guest.cause();
     String message =
         Printable.line(
-            "guest %s of host %s %s%s"
-                .formatted(
-                    guest.name(),
-                    guest.host(),
-                    switch (guest.state()) {
-                      case FAILED -> "is DOWN";
-                      case UNKNOWN -> "may be down";
-                      default -> "is " + GuestText.state(guest, now);
-                    },
-                    guest.cause().isEmpty() ? "" : ": " + guest.cause()));
+            "guest %s of host %s %s%s".formatted(guest.name(), guest.host(), state, cause));
     return switch (guest.state()) {
       case RUNNING, PAUSED, DISK_UNAVAILABLE, STOPPED, ACTIVE -> Optional.empty();
       case FAILING_OVER, WAITING_FOR_HOST -> Optional.of(WhyAnswer.critical(message, HA_RESTARTS));

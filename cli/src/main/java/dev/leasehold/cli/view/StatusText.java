@@ -134,7 +134,7 @@ public final class StatusText {
     }
     // An empty directory may be the mount point of a share that is not mounted.
     if (view.fault().isEmpty() && (all || view.store().lockspace().isEmpty())) {
-      text.append(line("lockspace", lockspace(view)));
+      text.append(line("lockspace", view.store().lockspace().orElse(missingLockspace(view))));
     }
     return text.toString();
   }
@@ -273,15 +273,13 @@ public final class StatusText {
     return view.report().daemon().answers() ? leaseTable(view, view.leases(false), summary) : "";
   }
 
-  private static String lockspace(View view) {
-    if (view.store().lockspace().isEmpty()) {
-      return view.store().here().isPresent()
-          ? "NOT THERE ANY MORE"
-          : view.directory().origin() == LeaseDirectory.Origin.DAEMON
-              ? "not created yet: the daemon creates it when it joins"
-              : "not created yet: the first \"leasehold run\" creates it";
+  private static String missingLockspace(View view) {
+    if (view.store().here().isPresent()) {
+      return "NOT THERE ANY MORE";
     }
-    return view.store().lockspace().get();
+    return view.directory().origin() == LeaseDirectory.Origin.DAEMON
+        ? "not created yet: the daemon creates it when it joins"
+        : "not created yet: the first \"leasehold run\" creates it";
   }
 
   /**

@@ -134,11 +134,9 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
 
   /** Whether the subject is a disk that does not exist. */
   boolean isMissing() {
-    return disk.filter(
-            it ->
-                !NetworkDisks.is(it)
-                    && TimedFileAccess.call(() -> Files.notExists(Path.of(it)), false))
-        .isPresent();
+    return disk.isPresent()
+        && !NetworkDisks.is(disk.get())
+        && TimedFileAccess.call(() -> Files.notExists(Path.of(disk.get())), false);
   }
 
   /** Whether the operand has a slash, and so cannot be the name of a guest. */
@@ -170,14 +168,12 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
             .filter(it -> !Collections.disjoint(it.disks(), disks))
             .findFirst();
     if (user.isEmpty()) {
-      return guest
-          .filter(_ -> !disks.isEmpty())
-          .map(
-              _ ->
-                  WhyAnswer.ok(
-                      guest() + " can start: its disks are local, and need no lease",
-                      WhyCommand.start(operand, true, false)))
-          .map(verdict -> Explanation.ofLocal(verdict, /* isInUse= */ false));
+      if (guest.isEmpty() || disks.isEmpty()) {
+        return Optional.empty();
+      }
+      String words = guest() + " can start: its disks are local, and need no lease";
+      WhyAnswer free = WhyAnswer.ok(words, WhyCommand.start(operand, true, false));
+      return Optional.of(Explanation.ofLocal(free, /* isInUse= */ false));
     }
     if (user.get().name().equals(operand)) {
       WhyAnswer runs = WhyAnswer.ok(guest() + " runs on this host, and has only local disks", "");
@@ -290,44 +286,37 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
    * known.
    */
   static String lastHost(Optional<GuestRecord> lastRun, Instant now) {
-    return lastRun
-        .filter(GuestRecord::isListed)
-        .map(GuestRecord::run)
-        .map(
-            run ->
-                "; it has been on host %s since %s%s"
-                    .formatted(
-                        Printable.line(run.host()),
-                        ClockTime.of(run.since(), now),
-                        run.end() == GuestRecord.End.CRASHED ? ", where its QEMU has crashed" : ""))
-        .orElse("");
+    if (lastRun.isEmpty() || !lastRun.get().isListed()) {
+      return "";
+    }
+    GuestRecord.Run run = lastRun.get().run();
+    String crash = run.end() == GuestRecord.End.CRASHED ? ", where its QEMU has crashed" : "";
+    return "; it has been on host %s since %s%s"
+        .formatted(Printable.line(run.host()), ClockTime.of(run.since(), now), crash);
   }
 
   /** Returns a remark if the guest is away from its home. */
   Optional<WhyAnswer> away(View view) {
+    String remedy = "to send it there: leasehold home " + ShellWord.of(operand);
     return reported(view)
         .filter(Report.Guest::isAway)
         .flatMap(Report.Guest::home)
-        .map(
-            home ->
-                WhyAnswer.ok(
-                    "its home is " + Printable.line(home),
-                    "to send it there: leasehold home " + ShellWord.of(operand)));
+        .map(home -> WhyAnswer.ok("its home is " + Printable.line(home), remedy));
   }
 
   /** A verdict if the guest's definition on this host is older than its last run or its data. */
   Optional<WhyAnswer> outdated(Optional<GuestRecord> lastRun, List<LeaseLine> leases, Instant now) {
     return lastRun
-        .flatMap(
-            last ->
-                GuestFiles.definitionOf(operand)
-                    .flatMap(it -> new DiskSuccession(last).refusal(operand, it))
-                    .or(
-                        () ->
-                            DefinitionFiles.read(last.uuid(), operand).flatMap(last::olderHardware))
-                    .or(() -> replacedBackingFile(last)))
+        .flatMap(this::outdatedPart)
         .map(description -> WhyAnswer.critical(Printable.line(description), ""))
         .or(() -> NewerImage.of(operand, leases, now));
+  }
+
+  private Optional<String> outdatedPart(GuestRecord last) {
+    return GuestFiles.definitionOf(operand)
+        .flatMap(it -> new DiskSuccession(last).refusal(operand, it))
+        .or(() -> DefinitionFiles.read(last.uuid(), operand).flatMap(last::olderHardware))
+        .or(() -> replacedBackingFile(last));
   }
 
   /** A persistent definition seldom lists backing files, so those of the record are compared. */
@@ -341,16 +330,14 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
 
   /** A verdict if the guest depends on another host, for example by a local disk. */
   Optional<WhyAnswer> boundElsewhere(Optional<GuestRecord> lastRun, String thisHost) {
-    return lastRun
-        .filter(
-            last -> !last.guest().hostBinding().isEmpty() && !last.run().host().equals(thisHost))
-        .map(
-            last ->
-                WhyAnswer.critical(
-                    Printable.line(
-                        "%s has %s, which stays with host %s"
-                            .formatted(guest(), last.guest().hostBinding(), last.run().host())),
-                    "start the guest only on that host"));
+    String binding = lastRun.map(last -> last.guest().hostBinding()).orElse("");
+    String host = lastRun.map(last -> last.run().host()).orElse("");
+    if (binding.isEmpty() || host.equals(thisHost)) {
+      return Optional.empty();
+    }
+    String words =
+        Printable.line("%s has %s, which stays with host %s".formatted(guest(), binding, host));
+    return Optional.of(WhyAnswer.critical(words, "start the guest only on that host"));
   }
 
   /**

@@ -23,6 +23,7 @@ import dev.leasehold.linux.ImageProbe;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.GuestText;
 import dev.leasehold.report.ProblemText;
+import dev.leasehold.report.Report;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.StatusDocument.Loss;
 import dev.leasehold.report.verdict.HostStanding;
@@ -284,17 +285,14 @@ public final class WhyCommand extends Subcommand {
     if (down(subject, view, now).isPresent()) {
       return known;
     }
-    Optional<WhyAnswer> local =
-        view.report().guests().stream()
-            .filter(it -> it.name().equals(subject.operand()) && it.localDisk().isPresent())
-            .findFirst()
-            .map(
-                it ->
-                    "guest %s is %s on host %s; %s"
-                        .formatted(it.name(), GuestText.state(it, now), it.host(), it.cause()))
-            .map(words -> WhyAnswer.ok(Printable.line(words), ""));
-    if (local.isPresent()) {
-      return known.isAlarming() ? known.and(List.of(local.get())) : local.get();
+    for (Report.Guest guest : view.report().guests()) {
+      if (guest.name().equals(subject.operand()) && guest.localDisk().isPresent()) {
+        String words =
+            "guest %s is %s on host %s; %s"
+                .formatted(guest.name(), GuestText.state(guest, now), guest.host(), guest.cause());
+        WhyAnswer local = WhyAnswer.ok(Printable.line(words), "");
+        return known.isAlarming() ? known.and(List.of(local)) : local;
+      }
     }
     String where =
         view.directory().isDefault()

@@ -78,10 +78,8 @@ public record AreaReader(BlockStore store, Duration timeout) implements AutoClos
       }
       throw new Failure(
           ExitCode.IO_ERROR,
-          name()
-              + ": the storage did not answer within "
-              + timeout.toSeconds()
-              + " s; check the storage and the network path to it");
+          "%s: the storage did not answer within %s s; check the storage and the network path to it"
+              .formatted(name(), timeout.toSeconds()));
     }
   }
 

@@ -24,11 +24,6 @@ public record LeaseLine(
     boolean cleared,
     Optional<String> fault) {
 
-  /** Creates the line of an intact lease, without notes of guests. */
-  public LeaseLine(String name, Optional<String> disk, List<HolderLine> holders) {
-    this(name, disk, List.of(), holders, false, Optional.empty());
-  }
-
   /** Returns this lease with other notes of guests. */
   public LeaseLine withGuests(List<HolderNote> notes) {
     return new LeaseLine(name, disk, notes, holders, cleared, fault);

@@ -45,17 +45,13 @@ public record LeaseReader(LeaseDirectory directory, Storage storage) {
   }
 
   private LeaseLine damaged(String name, String fault) {
-    return unheld(name, false, Optional.of(fault));
-  }
-
-  private LeaseLine unheld(String name, boolean cleared, Optional<String> fault) {
-    return new LeaseLine(name, Optional.empty(), List.of(), List.of(), cleared, fault);
+    return new LeaseLine(name, Optional.empty(), List.of(), List.of(), false, Optional.of(fault));
   }
 
   private LeaseLine read(String name, AreaReader reader, LeaderRecord leader)
       throws Failure, LeaseException {
     if (leader.isCleared()) {
-      return unheld(name, true, Optional.empty());
+      return new LeaseLine(name, Optional.empty(), List.of(), List.of(), true, Optional.empty());
     }
     leader.verifyPaxos(Name.of(LeaseDirectory.LOCKSPACE), Name.of(name), 0);
     Geometry geometry = Geometry.ofLeader(leader.flags(), leader.sectorSize());

@@ -4,6 +4,7 @@ package dev.leasehold.console.area;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Faults;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.ondisk.Geometry;
@@ -50,6 +51,13 @@ public record LockspaceAreaReader(AreaReader reader, Geometry geometry, Name nam
       if (!opened) {
         reader.close();
       }
+    }
+  }
+
+  /** Opens the lockspace of a lease directory, reads all of it, and closes it again. */
+  public static LockspaceImage readOnce(LeaseDirectory directory) throws Failure {
+    try (LockspaceAreaReader lockspace = open(directory, HostPorts.storage())) {
+      return lockspace.read();
     }
   }
 

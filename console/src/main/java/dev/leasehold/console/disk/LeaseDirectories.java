@@ -109,18 +109,14 @@ public final class LeaseDirectories {
       throws Failure {
     try {
       ConfigFiles files = ConfigFiles.readUsualWithoutOwner();
-      LeaseDirectory found =
-          new LeaseDirectory(files.config().diskLeaseDir(), LeaseDirectory.Origin.DAEMON);
-      return files.setAnything()
-              || daemon.test(found)
-              || Files.exists(Path.of(found.lockspacePath()))
-          ? Optional.of(found)
-          : Optional.empty();
+      LeaseDirectory found = LeaseDirectory.ofDaemon(files.config().diskLeaseDir());
+      boolean isConfigured =
+          files.setAnything() || daemon.test(found) || Files.exists(Path.of(found.lockspacePath()));
+      return isConfigured ? Optional.of(found) : Optional.empty();
     } catch (ConfException e) {
       Optional<LeaseDirectory> last =
           LastStart.readUsual()
-              .map(files -> files.config().diskLeaseDir())
-              .map(path -> new LeaseDirectory(path, LeaseDirectory.Origin.DAEMON))
+              .map(files -> LeaseDirectory.ofDaemon(files.config().diskLeaseDir()))
               .filter(daemon);
       if (last.isPresent()) {
         return last; // the daemon uses its last valid configuration, and reports that

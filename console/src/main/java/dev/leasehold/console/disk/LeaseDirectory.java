@@ -40,6 +40,11 @@ public record LeaseDirectory(String path, Origin origin) {
     this(path, isDefault ? Origin.DEFAULT : Origin.NAMED);
   }
 
+  /** Returns the directory at a path that this host's daemon is configured to use. */
+  public static LeaseDirectory ofDaemon(String path) {
+    return new LeaseDirectory(path, Origin.DAEMON);
+  }
+
   /** Whether this is the placeholder that is used when no lease directory is named. */
   public boolean isDefault() {
     return origin == Origin.DEFAULT;

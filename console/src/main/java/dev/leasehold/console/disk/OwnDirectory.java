@@ -28,6 +28,18 @@ public final class OwnDirectory {
     return userId() == 0;
   }
 
+  /**
+   * Fails unless this process runs as root.
+   *
+   * @param action completes the words "only root can"
+   */
+  public static void requireRoot(String action) throws Failure {
+    if (!isRoot()) {
+      throw new Failure(
+          ExitCode.NO_PERMISSION, "only root can " + action + "\nRun this with sudo.");
+    }
+  }
+
   /** The user id that new files of this process get. */
   public static int userId() {
     try {

@@ -16,9 +16,7 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.SafeText;
-import dev.leasehold.report.hostdaemon.DaemonReader;
 import dev.leasehold.sanlock.client.HolderClient;
-import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.client.SanlockException;
 import dev.leasehold.sanlock.wire.Flags;
 import dev.leasehold.sanlock.wire.WireDisk;
@@ -43,9 +41,7 @@ final class DaemonHolder {
   private final RunOptions options;
   private final LeaseDirectory directory;
   private final ServingDaemon daemon;
-  private final SanlockClient client;
   private final HolderClient holder;
-  private final DaemonReader reader;
   private final DirectLeaseAccess leaseFiles;
   private final Clock clock = HostPorts.clock();
   private final List<WireResource> taken = new ArrayList<>();
@@ -54,9 +50,7 @@ final class DaemonHolder {
     this.options = options;
     this.directory = options.directory();
     this.daemon = daemon;
-    this.client = DaemonLeases.client(daemon);
     this.holder = holder;
-    this.reader = daemon.reader();
     this.leaseFiles = new DirectLeaseAccess(options, daemon.space());
   }
 
@@ -118,7 +112,7 @@ final class DaemonHolder {
           throw e;
         }
         leaseFiles.make(
-            disk, reader.geometry(directory).orElse(Geometry.SECTOR_512), highestHostId());
+            disk, daemon.reader().geometry(directory).orElse(Geometry.SECTOR_512), highestHostId());
       }
     }
   }
@@ -153,7 +147,7 @@ final class DaemonHolder {
     SanlockException why = refused.why();
     ErrorCode code = refused.code();
     Optional<LeaseHolder> culprit =
-        code.isInUse() ? new HolderSearch(client, reader, directory).of(request) : Optional.empty();
+        code.isInUse() ? new HolderSearch(daemon, directory).of(request) : Optional.empty();
     String message;
     if (culprit.isPresent()) {
       message =

@@ -16,8 +16,6 @@ import dev.leasehold.report.hostdaemon.DaemonReader;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.run.DaemonHolder.Refused;
 import dev.leasehold.run.RunLeases.Needs;
-import dev.leasehold.sanlock.client.ClientTimeouts;
-import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.client.SanlockException;
 import java.io.IOException;
 import java.time.Duration;
@@ -34,11 +32,6 @@ import java.util.concurrent.ThreadLocalRandom;
  * daemon fails (docs/decisions/0062-a-run-is-a-client-of-the-daemon.md).
  */
 final class DaemonLeases implements RunLeases {
-
-  /** The timeouts for requests that the daemon answers at once, and for those that need storage. */
-  private static final ClientTimeouts TIMEOUTS =
-      new ClientTimeouts(Duration.ofSeconds(5), Duration.ofSeconds(10), Duration.ofMinutes(5));
-
   private static final long WATCH_MILLIS = 1000;
   private static final long RETRY_MILLIS = 300;
   private static final int RETRIES = 3;
@@ -81,16 +74,11 @@ final class DaemonLeases implements RunLeases {
     this.daemon = daemon;
     this.connection = connection;
     int pid = HostPorts.processes().self().pid();
-    this.holder = new DaemonHolder(run.options(), daemon, client(daemon).process(pid));
+    this.holder = new DaemonHolder(run.options(), daemon, daemon.client().process(pid));
     this.reader = daemon.reader();
     this.leaseFiles = new DirectLeaseAccess(run.options(), daemon.space());
     this.validUntil = validUntil(daemon.report().askedNanos(), daemon.space());
     this.validFor = validFor(daemon.space());
-  }
-
-  /** Returns a client of the daemon whose timeouts suit requests for leases. */
-  static SanlockClient client(ServingDaemon daemon) {
-    return SanlockClient.at(daemon.socket()).with(TIMEOUTS);
   }
 
   private static Duration validFor(DaemonSpace space) {

@@ -42,7 +42,7 @@ record DaemonSource(RunOptions options, ServingDaemon found) implements LeaseSou
 
   /** Returns the source, or nothing if the daemon does not accept this process as a holder. */
   static Optional<LeaseSource> of(RunOptions options, ServingDaemon daemon) {
-    try (RegisteredProcess probe = DaemonLeases.client(daemon).register()) {
+    try (RegisteredProcess probe = daemon.client().register()) {
       replaceSigterm(probe);
       return Optional.of(new DaemonSource(options, daemon));
     } catch (IOException | SanlockException e) {
@@ -60,7 +60,7 @@ record DaemonSource(RunOptions options, ServingDaemon found) implements LeaseSou
   public Outcome attempt(Disk lease) throws Failure {
     try {
       ServingDaemon daemon = current();
-      RegisteredProcess process = DaemonLeases.client(daemon).register();
+      RegisteredProcess process = daemon.client().register();
       boolean granted = false;
       try {
         Outcome outcome = attempt(lease, daemon, process);

@@ -90,12 +90,8 @@ final class Gate implements AutoCloseable {
   }
 
   private static Handle pin(Processes processes, int pid) throws Failure {
-    return processes
-        .find(pid)
-        .orElseThrow(
-            () ->
-                new Failure(
-                    ExitCode.CANNOT_EXECUTE, "the command's process ended before it was started"));
+    String message = "the command's process ended before it was started";
+    return processes.find(pid).orElseThrow(() -> new Failure(ExitCode.CANNOT_EXECUTE, message));
   }
 
   /** Reads the next number that gate.sh reports; empty if its shell was killed. */

@@ -15,9 +15,7 @@ import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.hostdaemon.DaemonHeld;
-import dev.leasehold.report.hostdaemon.DaemonReader;
 import dev.leasehold.report.hostdaemon.DaemonReport;
-import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.client.SanlockException;
 import java.io.IOException;
 import java.util.List;
@@ -29,12 +27,12 @@ import java.util.OptionalInt;
  * the lease file, the holder note, and what the daemon knows of hosts and of its own clients. The
  * result is used only in messages.
  */
-record HolderSearch(SanlockClient client, DaemonReader reader, LeaseDirectory directory) {
+record HolderSearch(ServingDaemon daemon, LeaseDirectory directory) {
 
   /** The exclusive owner, else a sharer that is alive; empty if nothing is known. */
   Optional<LeaseHolder> of(LeaseRequest wanted) {
     try {
-      DaemonReport report = reader.read(directory);
+      DaemonReport report = daemon.reader().read(directory);
       long here = report.here().map(space -> space.hostId()).orElse(0L);
       Optional<DaemonHeld> held =
           report.held().stream()
@@ -101,7 +99,7 @@ record HolderSearch(SanlockClient client, DaemonReader reader, LeaseDirectory di
   /** The name in the host's record, as the daemon has seen it. */
   private Optional<String> signed(long hostId) {
     try {
-      return Optional.ofNullable(client.hostStatus(LOCKSPACE).get((int) hostId))
+      return Optional.ofNullable(daemon.client().hostStatus(LOCKSPACE).get((int) hostId))
           .map(host -> host.property("owner_name"));
     } catch (IOException | SanlockException e) {
       return Optional.empty();

@@ -43,17 +43,17 @@ final class Interruption {
     }
   }
 
-  /** The action that starts the command. */
+  /** A step on the way to the start of the command. */
   @FunctionalInterface
-  interface Start {
-    void start() throws Failure;
+  interface Step {
+    void run() throws Failure;
   }
 
   /** Starts the command, unless a signal came first. Later signals go to {@code command}. */
-  synchronized void start(Start start, IntConsumer command) throws Failure, InterruptedException {
+  synchronized void start(Step start, IntConsumer command) throws Failure, InterruptedException {
     check();
     receiver = command;
 
-    start.start();
+    start.run();
   }
 }

@@ -257,17 +257,14 @@ final class Joiner {
    * @throws Failure if it cannot be read, or the lockspace has no room for the id
    */
   private LeaderRecord record(long id) throws Failure {
-    try (LockspaceAreaReader reader =
-        LockspaceAreaReader.open(options.directory(), HostPorts.storage())) {
-      LockspaceImage image = reader.read();
-      if (id > image.maxHosts()) {
-        throw new Failure(
-            ExitCode.BAD_CONFIGURATION,
-            "--host-id %s: the lockspace in %s has room for host ids 1 to %s only"
-                .formatted(id, options.directory().displayPath(), image.maxHosts()));
-      }
-      return image.slot(id).record();
+    LockspaceImage image = LockspaceAreaReader.readOnce(options.directory());
+    if (id > image.maxHosts()) {
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          "--host-id %s: the lockspace in %s has room for host ids 1 to %s only"
+              .formatted(id, options.directory().displayPath(), image.maxHosts()));
     }
+    return image.slot(id).record();
   }
 
   /**

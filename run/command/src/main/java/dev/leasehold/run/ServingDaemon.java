@@ -43,6 +43,10 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
   private static final long POLL_MILLIS = 200;
   private static final Duration LIMIT = Duration.ofSeconds(3);
 
+  /** The timeouts for requests that the daemon answers at once, and for those that need storage. */
+  private static final ClientTimeouts TIMEOUTS =
+      new ClientTimeouts(Duration.ofSeconds(5), Duration.ofSeconds(10), Duration.ofMinutes(5));
+
   /** How often the daemon is asked. On an overloaded host even a healthy daemon may answer late. */
   private static final int TRIES = 3;
 
@@ -198,6 +202,11 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
       }
       throw e;
     }
+  }
+
+  /** Returns a client of the daemon whose timeouts suit requests for leases. */
+  SanlockClient client() {
+    return SanlockClient.at(socket).with(TIMEOUTS);
   }
 
   /** A reader for further queries to the daemon. */

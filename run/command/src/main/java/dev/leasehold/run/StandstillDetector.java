@@ -70,15 +70,12 @@ final class StandstillDetector {
     long now = clock.bootNanos();
     if (now - seen >= MIN_NANOS) {
       ended = now;
+      String from = Clocks.timeOfDay(clock, seen);
+      long seconds = Duration.ofNanos(now - seen).toSeconds();
       last =
           Optional.of(
-              "this run was paused from "
-                  + Clocks.timeOfDay(clock, seen)
-                  + " to "
-                  + Clocks.timeOfDay(clock, now)
-                  + " ("
-                  + Duration.ofNanos(now - seen).toSeconds()
-                  + " s: Ctrl-Z, SIGSTOP, or this host was suspended)");
+              "this run was paused from %s to %s (%s s: Ctrl-Z, SIGSTOP, or this host was suspended)"
+                  .formatted(from, Clocks.timeOfDay(clock, now), seconds));
       unreported = last;
     }
     seen = now;

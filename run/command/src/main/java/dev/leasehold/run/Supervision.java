@@ -67,6 +67,7 @@ final class Supervision {
    *
    * @param entry the run's record on this machine
    * @param kept the connection that must stay open until the command has ended
+   * @param withLeases checks a condition when the run has its leases, before its command starts
    * @param keeper creates the object that manages the leases, without acquiring any
    */
   static int run(
@@ -74,7 +75,7 @@ final class Supervision {
       Terminal terminal,
       RunEntry entry,
       KeptConnection kept,
-      Check withLeases,
+      Interruption.Step withLeases,
       Function<Needs, RunLeases> keeper)
       throws Failure {
     String mark = MarkedProcesses.newMark(entry.run().owner());
@@ -99,18 +100,12 @@ final class Supervision {
     }
   }
 
-  /** A condition that is checked when the run has its leases, before its command starts. */
-  @FunctionalInterface
-  interface Check {
-    void require() throws Failure;
-  }
-
-  private int supervise(Check withLeases) throws Failure {
+  private int supervise(Interruption.Step withLeases) throws Failure {
     Signals.handle(interruption::signal);
     standstill.watch(this::reportIfHeld);
     try {
       leases.take(command.id());
-      withLeases.require();
+      withLeases.run();
       interruption.start(this::start, command::pass);
       return finish(command.awaitEnd());
     } catch (InterruptedException e) {

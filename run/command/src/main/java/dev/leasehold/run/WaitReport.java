@@ -47,17 +47,14 @@ public final class WaitReport implements AcquireProgress {
   @Override
   public synchronized void waitingForDeadHost(LeaseRequest lease, OwnerWait wait) {
     calls++;
-    show(
-        lease.described(),
-        lease.described()
-            + " is held by host "
-            + Printable.line(HostNames.displayName(wait.ownerName()))
-            + " (host id "
-            + wait.leader().ownerId()
-            + "), which is unresponsive; it counts as dead at "
-            + Clocks.timeOfDay(clock, wait.untilBootNanos()),
-        wait.untilBootNanos(),
-        calls > CALLS_BEFORE_REPORT);
+    if (calls > CALLS_BEFORE_REPORT) {
+      String host = Printable.line(HostNames.displayName(wait.ownerName()));
+      String then = Clocks.timeOfDay(clock, wait.untilBootNanos());
+      String message =
+          "%s is held by host %s (host id %s), which is unresponsive; it counts as dead at %s"
+              .formatted(lease.described(), host, wait.leader().ownerId(), then);
+      show(lease.described(), message, wait.untilBootNanos());
+    }
   }
 
   @Override
@@ -66,16 +63,13 @@ public final class WaitReport implements AcquireProgress {
         refusal.lease().map(LeaseRequest::described).orElse("a lease"),
         "%s; waiting until %s for it"
             .formatted(refusal.message(), Clocks.timeOfDay(clock, untilBootNanos)),
-        untilBootNanos,
-        true);
+        untilBootNanos);
   }
 
-  private void show(String subject, String message, long until, boolean shouldLog) {
-    if (shouldLog) {
-      current = Optional.of(new Wait(subject, until));
-      if (!quiet && reported.add(message)) {
-        terminal.printError(message);
-      }
+  private void show(String subject, String message, long until) {
+    current = Optional.of(new Wait(subject, until));
+    if (!quiet && reported.add(message)) {
+      terminal.printError(message);
     }
   }
 

@@ -27,7 +27,7 @@ public final class WatchdogFire {
    * @throws Failure if sanlock.conf cannot be read or is invalid
    */
   public static int of(ConfigFiles files) throws Failure {
-    return of(files, SanlockConf.DEFAULT);
+    return of(files, daemon(SanlockConf.DEFAULT));
   }
 
   /**
@@ -47,7 +47,7 @@ public final class WatchdogFire {
   }
 
   static int of(Path leasehold, Path sanlock) throws Failure {
-    return of(files(leasehold), sanlock);
+    return of(files(leasehold), daemon(sanlock));
   }
 
   /**
@@ -71,8 +71,7 @@ public final class WatchdogFire {
 
   private static ConfigFiles files(Path leasehold) throws Failure {
     try {
-      ConfFile ours =
-          ConfFile.read(leasehold).orElseGet(() -> ConfFile.empty(leasehold.toString()));
+      ConfFile ours = ConfFile.readOrEmpty(leasehold);
       ConfFile none = ConfFile.empty(ConfigFiles.QEMU_SANLOCK.toString());
       return ConfigFiles.of(ours, none).withClusterSettings(StateDirectory.path());
     } catch (ConfException e) {
@@ -80,11 +79,11 @@ public final class WatchdogFire {
     }
   }
 
-  private static int of(ConfigFiles files, Path sanlock) throws Failure {
-    int daemons = daemon(sanlock).watchdogFireTimeout();
+  /** Returns the timeout in seconds, from the given files and the options of a sanlock.conf. */
+  public static int of(ConfigFiles files, DaemonOptions sanlockConf) {
     return files.place(Key.WATCHDOG_FIRE_TIMEOUT).isPresent()
         ? files.config().watchdogFireTimeout()
-        : daemons;
+        : sanlockConf.watchdogFireTimeout();
   }
 
   private static DaemonOptions daemon(Path sanlock) throws Failure {

@@ -108,7 +108,7 @@ public final class LocalRuns {
     Set<String> mayHaveOrphans = new HashSet<>();
     for (RecordFiles.Entry entry : entries) {
       Optional<RunRecord> visible = entry.run().filter(LocalRuns::isVisible);
-      if (!InheritedLock.isHeld(entry.file()) && visible.filter(LocalRuns::isAlive).isEmpty()) {
+      if (!InheritedLock.isHeld(entry.file()) && visible.filter(RunRecord::isAlive).isEmpty()) {
         dead.add(entry.file());
         visible.filter(run -> !run.isLocal()).ifPresent(run -> mayHaveOrphans.add(run.owner()));
       }
@@ -172,14 +172,5 @@ public final class LocalRuns {
   /** Whether the pids in a record mean anything to this process. */
   private static boolean isVisible(RunRecord run) {
     return run.origin().isThisBoot() && run.origin().isThisPidNamespace();
-  }
-
-  /**
-   * Whether the run's supervisor or command is alive. The lock alone does not tell: some programs,
-   * such as sudo, close every inherited file and so release it.
-   */
-  private static boolean isAlive(RunRecord run) {
-    return HostPorts.processes().isAlive(run.supervisor())
-        || run.command().filter(HostPorts.processes()::isAlive).isPresent();
   }
 }

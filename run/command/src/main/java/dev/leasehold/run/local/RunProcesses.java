@@ -27,7 +27,7 @@ import java.util.Set;
  * <p>A list may miss a process that is just being started or orphaned. Only the end of the keeper
  * proves that none is left.
  */
-public final class RunProcesses {
+public record RunProcesses(Processes processes) {
   /** The name that keeper.sh gives itself. */
   private static final String KEEPER = "lease-keeper";
 
@@ -36,13 +36,6 @@ public final class RunProcesses {
 
   /** The line that keeper.sh adds to the file of the run when the last process has ended. */
   private static final String ALL_ENDED = "all-ended";
-
-  private final Processes processes;
-
-  /** Creates a search that opens processes through {@code processes}. */
-  public RunProcesses(Processes processes) {
-    this.processes = processes;
-  }
 
   /**
    * The result of a search. It must be closed, which closes the handles.

@@ -108,6 +108,15 @@ public record RunRecord(
     return leaseDirectory.isEmpty();
   }
 
+  /**
+   * Whether the run's supervisor or command is alive. The run's lock alone does not tell: some
+   * programs, such as sudo, close every inherited file and so release it.
+   */
+  public boolean isAlive() {
+    return HostPorts.processes().isAlive(supervisor)
+        || command.filter(HostPorts.processes()::isAlive).isPresent();
+  }
+
   /** Whether wdmd resets this host if the run loses its leases and could still write. */
   public boolean watchdog() {
     return peer == Peer.WDMD;
@@ -124,17 +133,17 @@ public record RunRecord(
    * Returns a copy with the host id that the run is about to take, or 0 if it has none any more.
    */
   RunRecord claiming(long id) {
-    return with(id, since, Phase.JOINING, command, peer);
+    return with(id, since, Phase.JOINING, command, disks, peer);
   }
 
   /** Returns a copy with the command's process and the peer of the run. */
   public RunRecord running(ProcessId process, Peer connected) {
-    return with(hostId, since, phase, Optional.of(process), connected);
+    return with(hostId, since, phase, Optional.of(process), disks, connected);
   }
 
   /** Returns a copy in another phase. */
   public RunRecord in(Phase now) {
-    return with(hostId, since, now, command, peer);
+    return with(hostId, since, now, command, disks, peer);
   }
 
   /**
@@ -142,28 +151,16 @@ public record RunRecord(
    * since 1970.
    */
   public RunRecord holding(long id, long from) {
-    return with(id, from, Phase.HELD, command, peer);
+    return with(id, from, Phase.HELD, command, disks, peer);
   }
 
   /** This record with the present files of the disks that did not exist when the run started. */
   RunRecord withNewDisks() {
-    List<Disk> seen = disks.stream().map(Disk::seenAgain).toList();
-    return new RunRecord(
-        origin,
-        supervisor,
-        owner,
-        leaseDirectory,
-        hostId,
-        ioTimeout,
-        since,
-        phase,
-        command,
-        commandLine,
-        seen,
-        peer);
+    return with(hostId, since, phase, command, disks.stream().map(Disk::seenAgain).toList(), peer);
   }
 
-  private RunRecord with(long id, long from, Phase now, Optional<ProcessId> process, Peer other) {
+  private RunRecord with(
+      long id, long from, Phase now, Optional<ProcessId> process, List<Disk> seen, Peer other) {
     return new RunRecord(
         origin,
         supervisor,
@@ -175,7 +172,7 @@ public record RunRecord(
         now,
         process,
         commandLine,
-        disks,
+        seen,
         other);
   }
 }
