@@ -12,9 +12,9 @@ import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.events.IncidentTracker;
 import dev.leasehold.daemon.events.ProblemRegistry;
 import dev.leasehold.daemon.files.JournalFile;
-import dev.leasehold.daemon.files.JournalStore;
 import dev.leasehold.daemon.guard.GuardClient;
 import dev.leasehold.daemon.guard.GuardState;
 import dev.leasehold.daemon.journal.DaemonRecovery;
@@ -35,6 +35,7 @@ import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.daemon.systemd.KeptSockets;
 import dev.leasehold.daemon.systemd.KeptWdmd;
 import dev.leasehold.daemon.systemd.OutageFiles;
+import dev.leasehold.daemon.watchdog.HostWatchdog;
 import dev.leasehold.daemon.watchdog.WatchdogPorts;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.port.Tasks;
@@ -202,7 +203,7 @@ final class Daemon {
               recovery,
               log,
               events,
-              () -> tracked(report(recovery, problems), events),
+              () -> trackedReport(problems),
               () -> ended.complete(null));
       survey.complete(ServiceWiring.view(context, configuration.settings()));
       try {
@@ -235,7 +236,7 @@ final class Daemon {
         .ifPresent(
             why -> problems.begin("journal", ProblemKind.JOURNAL_LOST.problem().because(why)));
     return new DaemonRecovery(
-        JournalStore.at(journal),
+        new JournalFile(journal),
         new WatchdogPorts(
             guard,
             new KeptWdmd(kept),
@@ -266,7 +267,8 @@ final class Daemon {
       throws IOException {
     warnOfWatchdog(context);
     HeapTrimmer.start(context.tasks());
-    new ServiceWiring(context, services.starter(context, problems)).start(configuration.settings());
+    new ServiceWiring(context, services.starter(context, problems), survey.join())
+        .start(configuration.settings());
     context.kept().closeRest();
     GracefulShutdown end = new GracefulShutdown(context, directory, problems, services::retire);
     RestartTask restarts = new RestartTask(context, configuration, end, services, problems);
@@ -275,10 +277,7 @@ final class Daemon {
     handleSignals();
     UnprotectedGuests guests =
         new UnprotectedGuests(
-            DiskLeases.World.GUESTS,
-            () -> context.manager().leases().snapshot(),
-            LastStart.localDisks(),
-            problems);
+            DiskLeases.World.GUESTS, () -> context.resources(), LastStart.localDisks(), problems);
     context.tasks().start("unprotected guests", () -> watch(context, guests));
     Threads.start("leasehold-problems", () -> track(context, problems));
   }
@@ -293,13 +292,7 @@ final class Daemon {
   private void warnOfWatchdog(DaemonContext context) {
     context
         .watchdogOff()
-        .ifPresent(
-            setting ->
-                log.warn(
-                    "NO WATCHDOG ("
-                        + setting
-                        + "): this host is not reset when it loses its leases and their holders"
-                        + " cannot be killed; then two hosts may write to one disk"));
+        .ifPresent(setting -> log.warn("NO WATCHDOG (" + setting + "): " + HostWatchdog.NO_RESET));
     if (context.watchdog().fireTimeout() != options.watchdogFireTimeout()) {
       log.warn(
           "watchdog_fire_timeout stays %s s, although %s s are configured; \"leasehold status\" says why"
@@ -330,24 +323,20 @@ final class Daemon {
 
   /** Polls for problems. This needs a platform thread, because some services read local files. */
   private void track(DaemonContext context, ProblemRegistry registry) {
+    IncidentTracker incidents = context.events().incidents();
     while (!ended.isDone()) {
       try {
-        Report raw = report(context.recovery(), registry);
+        Report raw = report(context, registry);
         List<Problem> found = survey.join().problems(raw);
         context.problems().update(found, it -> mayPersist(it, raw, context));
-        context
-            .events()
-            .incidents()
-            .update(raw.with(raw.guests(), context.problems().shown(found)));
+        incidents.update(raw.with(raw.guests(), context.problems().shown(found)));
       } catch (RuntimeException | Error e) {
         taskFailed("problems", e);
         Problem blind = ProblemKind.SERVICE_UNAVAILABLE.problem().because("internal error: " + e);
         context.problems().begin(blind.with(Problem.Field.SERVICE, "alarms"));
-        context.events().incidents().update();
+        incidents.update();
       }
-      // The other polls wait for multiples of their intervals too, so the daemon wakes only once.
-      long late = Math.floorMod(context.clock().bootNanos(), PROBLEMS_INTERVAL.toNanos());
-      context.tasks().sleep(PROBLEMS_INTERVAL.minusNanos(late));
+      context.tasks().sleep(context.untilNextTick(PROBLEMS_INTERVAL));
     }
   }
 
@@ -359,24 +348,21 @@ final class Daemon {
         || services.all().stream().anyMatch(it -> it.mayPersist(problem, raw));
   }
 
-  private Report tracked(Report raw, EventLog events) {
-    return raw.with(raw.guests(), events.problems().shown(survey.join().problems(raw)));
+  private Report trackedReport(ProblemRegistry problems) {
+    DaemonView view = survey.join();
+    Report raw = report(view.context(), problems);
+    return raw.with(raw.guests(), view.context().problems().shown(view.problems(raw)));
   }
 
-  private Report report(DaemonRecovery recovery, ProblemRegistry problems) {
+  private Report report(DaemonContext context, ProblemRegistry problems) {
     Report.Builder report = new Report.Builder(HostName.current());
-    recovery.manager().leases().snapshot().holdersOf(LeaseSnapshot::granted).stream()
+    context.resources().holdersOf(LeaseSnapshot::granted).stream()
         .filter(holder -> holder.label().guest())
         .forEach(holder -> report.addActiveGuest(holder.label().name()));
-    options
-        .watchdogOff()
-        .filter(_ -> !recovery.watchdog().protects())
-        .ifPresent(report::watchdogOff);
+    context.watchdogOff().ifPresent(report::watchdogOff);
     problems.report(report);
-    recovery
-        .fault()
-        .map(ProblemKind.JOURNAL_UNWRITABLE.problem()::because)
-        .ifPresent(report::addProblem);
+    Problem unwritable = ProblemKind.JOURNAL_UNWRITABLE.problem();
+    context.recovery().fault().map(unwritable::because).ifPresent(report::addProblem);
     services.all().reversed().forEach(each -> each.report(report));
     return report.build();
   }

@@ -19,31 +19,34 @@ import dev.leasehold.daemon.startup.Settings;
 import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.daemon.status.StatusProvider;
 import dev.leasehold.ha.host.ThisMachine;
+import dev.leasehold.report.status.GuestSource;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
 
 /** Creates the services that a daemon's settings ask for, and starts them in order. */
-record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
+record ServiceWiring(DaemonContext context, OpenServices.Starter starter, DaemonView view) {
 
   void start(Settings settings) throws IOException {
     if (settings.leases().isEmpty()) {
       starter.start(() -> new SanlockService(context, Optional.empty()));
-    } else if (settings.leases().get().config().virtlockdSocket().isPresent()) {
-      startWithLibvirt(settings.leases().get());
-    } else {
-      startWithoutLibvirt(settings.leases().get());
+      return;
+    }
+    Settings.Leases leases = settings.leases().get();
+    StatusProvider status =
+        leases.config().virtlockdSocket().isPresent()
+            ? startWithLibvirt(leases.config())
+            : startWithoutLibvirt(leases.config());
+    if (leases.http().isPresent()) {
+      starter.start(() -> new HttpService(leases.http().get(), status));
     }
   }
 
-  private void startWithLibvirt(Settings.Leases settings) throws IOException {
-    LeaseholdConfig config = settings.config();
-    ClusterService cluster = new ClusterService(context, config, settings.version());
+  private StatusProvider startWithLibvirt(LeaseholdConfig config) throws IOException {
+    ClusterService cluster = new ClusterService(context, config, view.version());
     context.problems().mutes().follow(cluster.cluster()::mutes);
     FailoverService failover = new FailoverService(context, config, cluster);
-    StatusProvider status = new StatusProvider(view(context, settings), Optional.of(failover));
-
-    startSanlock(config, status);
+    StatusProvider status = startSanlock(config, Optional.of(failover));
     starter.start(() -> cluster);
     // The controllers of guests come before libvirt's socket, because they judge the autostarts.
     starter.start(failover::guestWatch);
@@ -51,32 +54,27 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
     if (!config.restarts().isOn() && ThisMachine.hasId(StateDirectory.path())) {
       starter.start(() -> new RecordWithdrawal(context, config, cluster));
     }
-    starter.start(
-        () -> {
-          LibvirtService libvirt =
-              new LibvirtService(
-                  context,
-                  config,
-                  cluster,
-                  failover.startListener(),
-                  failover.guestWatch().libvirt());
-          failover.leftPausedBy(libvirt::leftPaused);
-          return libvirt;
-        });
+    starter.start(() -> newLibvirtService(config, cluster, failover));
     starter.start(cluster::unprotected);
     startFencing(config).ifPresent(fencing -> failover.fenceBy(fencing::wanted));
     starter.start(() -> new HistoryPublisher(context, cluster.cluster()));
-    startHttp(settings, status);
+    return status;
   }
 
-  private void startWithoutLibvirt(Settings.Leases settings) throws IOException {
-    LeaseholdConfig config = settings.config();
-    StatusProvider status = new StatusProvider(view(context, settings), Optional.empty());
+  private LibvirtService newLibvirtService(
+      LeaseholdConfig config, ClusterService cluster, FailoverService failover) {
+    LibvirtService libvirt =
+        new LibvirtService(
+            context, config, cluster, failover.startListener(), failover.guestWatch().libvirt());
+    failover.leftPausedBy(libvirt::leftPaused);
+    return libvirt;
+  }
 
-    startSanlock(config, status);
+  private StatusProvider startWithoutLibvirt(LeaseholdConfig config) throws IOException {
+    StatusProvider status = startSanlock(config, Optional.empty());
     starter.start(() -> new UnprotectedLibvirt(context, config));
     Optional<FencingService> _ = startFencing(config);
-    startHttp(settings, status);
+    return status;
   }
 
   /** A daemon that does not read leasehold.conf has its lease store in the default directory. */
@@ -84,18 +82,17 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
     Path usual = Path.of(new StoreAddress(LeaseholdConfig.DEFAULT_DIRECTORY).lockspacePath());
     return settings
         .leases()
-        .map(it -> view(context, it))
+        .map(it -> new DaemonView(context, Path.of(it.config().lockspacePath()), it.version()))
         .orElse(new DaemonView(context, usual, ""));
   }
 
-  private static DaemonView view(DaemonContext context, Settings.Leases settings) {
-    return new DaemonView(context, Path.of(settings.config().lockspacePath()), settings.version());
-  }
-
-  private void startSanlock(LeaseholdConfig config, StatusProvider status) throws IOException {
+  private StatusProvider startSanlock(LeaseholdConfig config, Optional<GuestSource> guests)
+      throws IOException {
+    StatusProvider status = new StatusProvider(view, guests);
     if (config.sanlockSocket().isPresent()) {
       starter.start(() -> new SanlockService(context, Optional.of(status)));
     }
+    return status;
   }
 
   private Optional<FencingService> startFencing(LeaseholdConfig config) throws IOException {
@@ -105,11 +102,5 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
       starter.start(fencing::get);
     }
     return fencing;
-  }
-
-  private void startHttp(Settings.Leases settings, StatusProvider status) throws IOException {
-    if (settings.http().isPresent()) {
-      starter.start(() -> new HttpService(settings.http().get(), status));
-    }
   }
 }

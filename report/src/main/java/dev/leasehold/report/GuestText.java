@@ -2,8 +2,10 @@
 package dev.leasehold.report;
 
 import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.HolderNames;
 import dev.leasehold.report.Report.Guest;
 import java.time.Instant;
+import java.util.List;
 import java.util.Locale;
 
 /** The texts in the columns of the table of guests. */
@@ -37,5 +39,12 @@ public final class GuestText {
       case ON -> guest.state() == Guest.State.FAILED ? "not restarted" : "on";
       case BLOCKED -> "cannot fail over";
     };
+  }
+
+  /** Collects the names of guests, to list them in a sentence. */
+  public static HolderNames names(List<Guest> guests) {
+    HolderNames names = new HolderNames();
+    guests.forEach(it -> names.addGuest(it.name()));
+    return names;
   }
 }

@@ -353,6 +353,21 @@ public enum ProblemKind {
     return traits.contains(MAY_BE_MUTED);
   }
 
+  /** Returns a problem of this kind about the guest with this name. */
+  public Problem ofGuest(String name) {
+    return problem().with(Problem.Field.GUEST, name);
+  }
+
+  /** Returns a problem of this kind about the host with this name. */
+  public Problem ofHost(String name) {
+    return problem().with(Problem.Field.HOST, name);
+  }
+
+  /** Returns a problem of this kind about the lease store at this path. */
+  public Problem ofStore(String path) {
+    return problem().with(Problem.Field.STORE, path);
+  }
+
   /** Returns a problem of this kind with the usual severity, and without fields yet. */
   public Problem problem() {
     return new Problem(this, severity, Map.of());

@@ -346,7 +346,8 @@ public final class EventLog implements LeaseListener {
     return ClockTime.of(at, at);
   }
 
-  Instant timeAfter(Duration left) {
+  /** Returns the wall-clock time after {@code left} from now, in whole seconds. */
+  public Instant timeAfter(Duration left) {
     return clock.wallTime().plus(left).truncatedTo(ChronoUnit.SECONDS);
   }
 

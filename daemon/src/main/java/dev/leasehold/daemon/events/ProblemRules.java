@@ -6,6 +6,7 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.report.status.Incidents;
 import java.time.Duration;
 import java.time.Instant;
 
@@ -77,19 +78,7 @@ public final class ProblemRules {
 
   /** Whether this kind is about this host's delta lease. One such problem hides the others. */
   static boolean isOfHostLease(ProblemKind kind) {
-    return switch (kind) {
-      case RENEWAL_FAILED,
-          STORAGE_SLOW,
-          LEASE_AT_RISK,
-          STORAGE_OUTAGE,
-          STORAGE_FULL,
-          LEASE_LOST,
-          HOST_ID_CONFLICT,
-          JOIN_FAILED,
-          STORE_MISSING ->
-          true;
-      default -> false;
-    };
+    return Incidents.OF_STORAGE.contains(kind);
   }
 
   /**

@@ -10,6 +10,7 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.daemon.events.HostAlarms;
 import dev.leasehold.daemon.events.Peers;
 import dev.leasehold.daemon.failover.UnrecordedGuests.HostList;
+import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
@@ -33,6 +34,7 @@ import dev.leasehold.ha.record.PublishedGuests.Listed;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.ProcFile;
 import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.report.GuestText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import java.io.IOException;
@@ -42,7 +44,6 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -122,19 +123,15 @@ public final class ClusterOverview {
   private List<HostList> hostLists(List<GuestRecord> records, Optional<ClusterSnapshot> cluster) {
     Map<String, HostList> lists = new TreeMap<>();
 
-    scheduler.lastSnapshot().stream()
-        .flatMap(it -> it.facts().offers().stream())
-        .filter(offer -> !offer.machine().equals(ports.settings().machine()))
-        .sorted(Comparator.comparing(Offer::at))
-        .forEach(
-            offer ->
-                lists.put(
-                    offer.host(),
-                    new HostList(
-                        offer.host(),
-                        /* isOwn= */ false,
-                        cluster.map(it -> it.hosts().liveness(offer.member())),
-                        offer.bulletin().guests())));
+    List<Offer> offers = scheduler.lastSnapshot().map(it -> it.facts().offers()).orElse(List.of());
+    for (Offer offer : offers.stream().sorted(Comparator.comparing(Offer::at)).toList()) {
+      if (isOfOtherHost(offer)) {
+        Optional<Liveness> liveness = cluster.map(it -> it.hosts().liveness(offer.member()));
+        lists.put(
+            offer.host(),
+            new HostList(offer.host(), /* isOwn= */ false, liveness, offer.bulletin().guests()));
+      }
+    }
     outlook.stream()
         .flatMap(it -> it.problems().stream())
         .filter(it -> it.kind() == ProblemKind.HOST_WITHOUT_HA)
@@ -162,33 +159,29 @@ public final class ClusterOverview {
     fresh.get().hosts().all().entrySet().stream()
         .filter(host -> host.getValue() == Liveness.UNRESPONSIVE)
         .map(Map.Entry::getKey)
-        .filter(host -> !alarms.isUnresponsive(FailoverService.LOCKSPACE, host))
+        .filter(host -> !alarms.isUnresponsive(DaemonContext.STORE, host))
         .limit(HostAlarms.MAX_LISTED)
-        .forEach(host -> alarms.foundUnresponsive(FailoverService.LOCKSPACE, host));
+        .forEach(host -> alarms.foundUnresponsive(DaemonContext.STORE, host));
   }
 
   private Optional<LockspaceView> lockspace() {
-    return manager.lockspaces().find(FailoverService.LOCKSPACE);
+    return manager.lockspaces().find(DaemonContext.STORE);
   }
 
   /** Returns the other hosts with their alarms; empty while this host cannot read their offers. */
   Optional<Peers> peers() {
-    return scheduler
-        .lastSnapshot()
-        .filter(it -> !it.keys().isEmpty())
-        .map(
-            cluster ->
-                new Peers(
-                    ports.settings().name(),
-                    cluster.facts().offers().stream()
-                        .filter(this::isOfOtherHost)
-                        .map(
-                            it ->
-                                new Peers.Peer(
-                                    it.host(),
-                                    cluster.hosts().liveness(it.member()).isGone(),
-                                    it.bulletin().alarms()))
-                        .toList()));
+    return scheduler.lastSnapshot().filter(it -> !it.keys().isEmpty()).map(this::peersIn);
+  }
+
+  private Peers peersIn(ClusterSnapshot cluster) {
+    List<Peers.Peer> peers = new ArrayList<>();
+    for (Offer offer : cluster.facts().offers()) {
+      if (isOfOtherHost(offer)) {
+        boolean isGone = cluster.hosts().liveness(offer.member()).isGone();
+        peers.add(new Peers.Peer(offer.host(), isGone, offer.bulletin().alarms()));
+      }
+    }
+    return new Peers(ports.settings().name(), peers);
   }
 
   private boolean isOfOtherHost(Offer offer) {
@@ -242,7 +235,7 @@ public final class ClusterOverview {
    * a new offer.
    */
   private boolean isBack(Offer offer) {
-    return manager.lockspaces().hostsIfKnown(FailoverService.LOCKSPACE).stream()
+    return manager.lockspaces().hostsIfKnown(DaemonContext.STORE).stream()
         .filter(host -> host.state() == HostState.LIVE || host.state() == HostState.UNKNOWN)
         .anyMatch(host -> HostNames.mayBeOf(host.ownerName().toString(), offer.host()));
   }
@@ -281,12 +274,7 @@ public final class ClusterOverview {
         scheduler.lastSnapshot().filter(it -> !isOutage && scheduler.isCurrent(it));
     List<GuestScheduler.Status> all =
         scheduler.status().stream()
-            .map(
-                it ->
-                    isOutage
-                        ? new GuestScheduler.Status(
-                            it.record(), inOutage(it.decision()), it.hasHa())
-                        : it)
+            .map(it -> isOutage ? inOutage(it) : it)
             .sorted(Comparator.comparing(it -> it.record().guest().name()))
             .toList();
     List<Guest> guests = all.stream().flatMap(it -> row(it, cluster).stream()).toList();
@@ -317,15 +305,11 @@ public final class ClusterOverview {
               && all.stream().noneMatch(it -> it.decision().reason() == GuestReason.RUNS_UNRECORDED)
               && cluster.filter(it -> isCovered(guests, it)).isPresent());
     }
-    Map<String, Long> formerIds = new HashMap<>();
-    all.stream()
-        .filter(it -> it.decision().failoverAt().isPresent())
-        .map(GuestScheduler.Status::record)
-        .filter(it -> isFromFormerHostId(it, cluster))
-        .forEach(it -> formerIds.put(it.run().host(), it.run().member().hostId()));
-    upcomingFailovers(guests, formerIds).stream()
-        .map(it -> cluster.map(known -> withDestinations(it, all, known)).orElse(it))
-        .forEach(report::addProblem);
+    guests.stream()
+        .filter(guest -> guest.failoverAt().isPresent())
+        .collect(Collectors.groupingBy(Guest::host, TreeMap::new, Collectors.toList()))
+        .values()
+        .forEach(ofOneHost -> report.addProblem(upcomingFailover(ofOneHost, all, cluster)));
     cluster.ifPresent(it -> reportHosts(it, rows.guests(), report));
     scheduler.problems().forEach(it -> report.addProblem(problemOf(it, ports.settings().store())));
     refusals.forEach(report::addProblem);
@@ -333,6 +317,10 @@ public final class ClusterOverview {
         .flatMap(it -> forecasts(it, cluster, guests).stream())
         .filter(it -> !isOutage || it.kind() != ProblemKind.HOST_LOSS_NOT_COVERED)
         .forEach(report::addProblem);
+  }
+
+  private static GuestScheduler.Status inOutage(GuestScheduler.Status guest) {
+    return new GuestScheduler.Status(guest.record(), inOutage(guest.decision()), guest.hasHa());
   }
 
   /** Shows a decision that rests on missed heartbeats alone as if the store could not be read. */
@@ -358,22 +346,18 @@ public final class ClusterOverview {
       FailoverOutlook outlook, Optional<ClusterSnapshot> cluster, List<Guest> guests) {
     boolean isCurrent = cluster.map(it -> outlook.isBasedOn(it.facts().policies())).orElse(true);
     List<String> away = cluster.map(this::inMaintenance).orElse(List.of());
-    return outlook.problems().stream()
-        .filter(
-            problem ->
-                isCurrent
-                    || problem.kind() != ProblemKind.HOST_LOSS_NOT_COVERED
-                    || guests.stream()
-                        .anyMatch(
-                            it ->
-                                it.ha() == Guest.Ha.BLOCKED
-                                    && it.host().equals(problem.get(Field.HOST))))
-        .map(
-            problem ->
-                problem.noticeIf(
-                    problem.kind() == ProblemKind.HOST_LOSS_NOT_COVERED
-                        && away.stream().anyMatch(host -> !host.equals(problem.get(Field.HOST)))))
-        .toList();
+    List<Problem> problems = new ArrayList<>();
+    for (Problem problem : outlook.problems()) {
+      String host = problem.get(Field.HOST);
+      if (problem.kind() != ProblemKind.HOST_LOSS_NOT_COVERED) {
+        problems.add(problem);
+      } else if (isCurrent
+          || guests.stream()
+              .anyMatch(it -> it.ha() == Guest.Ha.BLOCKED && it.host().equals(host))) {
+        problems.add(problem.noticeIf(away.stream().anyMatch(it -> !it.equals(host))));
+      }
+    }
+    return problems;
   }
 
   /** Names the hosts that are drained, or are being rebooted. */
@@ -516,8 +500,7 @@ public final class ClusterOverview {
       for (String link : host.verdicts().deadLinks()) {
         report.addProblem(
             ProblemKind.NO_CARRIER
-                .problem()
-                .with(Field.HOST, host.host())
+                .ofHost(host.host())
                 .because(link)
                 .noticeIf(away.contains(host.host())));
       }
@@ -542,54 +525,49 @@ public final class ClusterOverview {
   /** Returns the notice of a drain, which names the guests that still run on that host. */
   static Problem drain(String host, List<Guest> guests) {
 
-    HolderNames staying = new HolderNames();
-    guests.stream()
-        .filter(it -> it.host().equals(host) && it.hasProcess())
-        .forEach(it -> staying.addGuest(it.name()));
-    Problem drain = ProblemKind.HOST_DRAINED.problem().with(Field.HOST, host);
+    HolderNames staying =
+        GuestText.names(
+            guests.stream().filter(it -> it.host().equals(host) && it.hasProcess()).toList());
+    Problem drain = ProblemKind.HOST_DRAINED.ofHost(host);
     return staying.isEmpty()
         ? drain
         : drain.because(staying.describe("still runs", "still run") + " there");
   }
 
-  /**
-   * One problem for each host whose guests are going to fail over at a known time.
-   *
-   * @param formerIds the former host id of each host that was reset and is back, by its name
-   */
-  private static List<Problem> upcomingFailovers(List<Guest> guests, Map<String, Long> formerIds) {
-    return guests.stream()
-        .filter(guest -> guest.failoverAt().isPresent())
-        .collect(Collectors.groupingBy(Guest::host, TreeMap::new, Collectors.toList()))
-        .values()
-        .stream()
-        .map(ClusterOverview::upcomingFailover)
-        .map(
-            problem ->
-                Optional.ofNullable(formerIds.get(problem.get(Field.HOST)))
-                    .map(
-                        id ->
-                            problem
-                                .because(WAS_RESET)
-                                .with(
-                                    Field.REMEDY,
-                                    "if no other copy of that machine runs: leasehold fenced "
-                                        + id))
-                    .orElse(problem))
-        .toList();
+  /** Returns the problem of a host whose guests are going to fail over at a known time. */
+  private static Problem upcomingFailover(
+      List<Guest> ofOneHost, List<GuestScheduler.Status> all, Optional<ClusterSnapshot> cluster) {
+    Guest first = ofOneHost.getFirst();
+    List<GuestRecord> leaving =
+        all.stream()
+            .filter(it -> it.decision().failoverAt().isPresent())
+            .map(GuestScheduler.Status::record)
+            .filter(it -> it.run().host().equals(first.host()))
+            .toList();
+    Problem failover =
+        ProblemKind.FAILOVER_COMING
+            .ofHost(first.host())
+            .with(Field.HOLDER, GuestText.names(ofOneHost).describe())
+            .with(Field.UNTIL, first.failoverAt().orElseThrow())
+            .because(
+                first.state() == Guest.State.WAITING_FOR_HOST ? "was shut down" : "is unresponsive")
+            .noticeIf(
+                ofOneHost.stream().allMatch(it -> it.state() == Guest.State.WAITING_FOR_HOST));
+    for (GuestRecord guest : leaving) {
+      if (isFromFormerHostId(guest, cluster)) {
+        String remedy = "if no other copy of that machine runs: leasehold fenced ";
+        failover =
+            failover.because(WAS_RESET).with(Field.REMEDY, remedy + guest.run().member().hostId());
+      }
+    }
+    return cluster.isEmpty() ? failover : withDestinations(failover, leaving, cluster.get());
   }
 
   /**
    * Names the hosts to which a failover would bring the guests now, if each guest has such a host.
    */
   private static Problem withDestinations(
-      Problem failover, List<GuestScheduler.Status> all, ClusterSnapshot cluster) {
-    List<GuestRecord> leaving =
-        all.stream()
-            .filter(it -> it.decision().failoverAt().isPresent())
-            .map(GuestScheduler.Status::record)
-            .filter(it -> it.run().host().equals(failover.get(Field.HOST)))
-            .toList();
+      Problem failover, List<GuestRecord> leaving, ClusterSnapshot cluster) {
     List<Placement.Choice> choices = new Placement(cluster.facts()).of(leaving);
     List<String> hosts =
         choices.stream().flatMap(it -> it.target().stream()).map(Offer::host).toList();
@@ -599,20 +577,6 @@ public final class ClusterOverview {
             Field.DESTINATION,
             Placement.listed(hosts.stream().distinct().sorted().toList())
                 .replaceFirst(", ([^ ]+)$", " and $1"));
-  }
-
-  private static Problem upcomingFailover(List<Guest> ofOneHost) {
-    HolderNames names = new HolderNames();
-    ofOneHost.forEach(guest -> names.addGuest(guest.name()));
-    Guest first = ofOneHost.getFirst();
-    return ProblemKind.FAILOVER_COMING
-        .problem()
-        .with(Field.HOST, first.host())
-        .with(Field.HOLDER, names.describe())
-        .with(Field.UNTIL, first.failoverAt().orElseThrow())
-        .because(
-            first.state() == Guest.State.WAITING_FOR_HOST ? "was shut down" : "is unresponsive")
-        .noticeIf(ofOneHost.stream().allMatch(it -> it.state() == Guest.State.WAITING_FOR_HOST));
   }
 
   private Instant lastSeen(Offer host) {
@@ -638,14 +602,11 @@ public final class ClusterOverview {
 
   /** Returns the warning that a host can start no guest. */
   static Problem unfit(String host, FailoverObstacle obstacle) {
-    return ProblemKind.HOST_UNFIT.problem().with(Field.HOST, host).because(obstacle.message());
+    return ProblemKind.HOST_UNFIT.ofHost(host).because(obstacle.message());
   }
 
   private Problem problemOf(Offer host) {
-    return ProblemKind.HOST_OFFLINE
-        .problem()
-        .with(Field.HOST, host.host())
-        .with(Field.SINCE, lastSeen(host));
+    return ProblemKind.HOST_OFFLINE.ofHost(host.host()).with(Field.SINCE, lastSeen(host));
   }
 
   /** Returns the problem of a guest that should run, and is down. */
@@ -653,8 +614,7 @@ public final class ClusterOverview {
     End end = lost.run().end();
     Problem problem =
         ProblemKind.GUEST_DOWN
-            .problem()
-            .with(Field.GUEST, lost.guest().name())
+            .ofGuest(lost.guest().name())
             .with(Field.HOST, lost.run().host())
             .because(cause);
     if (end == End.ON_PURPOSE || end == End.MIGRATED || end == End.UNKNOWN) {
@@ -669,7 +629,7 @@ public final class ClusterOverview {
   static Problem problemOf(RecordProblem recordProblem, String store) {
     Problem problem =
         switch (recordProblem.kind()) {
-          case NOT_KEPT -> ProblemKind.DEFINITION_NOT_KEPT.problem().with(Field.STORE, store);
+          case NOT_KEPT -> ProblemKind.DEFINITION_NOT_KEPT.ofStore(store);
           case COPY -> ProblemKind.DUPLICATE_UUID.problem();
           case INCOMPLETE -> ProblemKind.RECORD_INCOMPLETE.problem();
         };

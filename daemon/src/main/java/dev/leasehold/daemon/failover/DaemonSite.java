@@ -6,7 +6,6 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.ParsedFiles;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.fault.Problem;
-import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.state.RecordDirectory;
@@ -70,9 +69,7 @@ final class DaemonSite implements Ports.DaemonPort {
 
   @Override
   public boolean lacksDisks(String guest) {
-    return context
-        .problems()
-        .isOpen(ProblemKind.DISK_UNAVAILABLE.problem().with(Field.GUEST, guest));
+    return context.problems().isOpen(ProblemKind.DISK_UNAVAILABLE.ofGuest(guest));
   }
 
   @Override
@@ -140,7 +137,7 @@ final class DaemonSite implements Ports.DaemonPort {
 
   @Override
   public void wantFencing(Member host, long until) {
-    context.manager().outages().want(FailoverService.LOCKSPACE, host);
+    context.manager().outages().want(DaemonContext.STORE, host);
     fence.wanted(host, until);
   }
 
@@ -158,7 +155,7 @@ final class DaemonSite implements Ports.DaemonPort {
           case MOVED -> EventName.GUEST_MOVED;
           case AUTOSTART_SKIPPED -> EventName.AUTOSTART_SKIPPED;
         };
-    context.events().add(name, FailoverService.LOCKSPACE, event.facts(), event.message());
+    context.events().add(name, DaemonContext.STORE, event.facts(), event.message());
   }
 
   @Override

@@ -22,31 +22,19 @@ enum DiskRemedy {
   String text(String guest, String host, String storage) {
     String name = ShellWord.of(guest);
     String repair = "repair %s on %s".formatted(storage, host);
-    String steps =
-        "%s. If that takes too long, and %s works on another host, run on %s: \"%s\", which moves"
-            + " the healthy guests; then \"reboot --force --no-sync\", which resets %3$s with all"
-            + " guests that are left. %s";
-    String endDrain = "After the repair, run on %s: leasehold drain --end".formatted(host);
+    String drain = this == BY_HAND ? "leasehold drain --to HOST" : "leasehold drain";
+    String reset =
+        ("%s. If that takes too long, and %s works on another host, run on %s: \"%s\", which moves"
+             + " the healthy guests; then \"reboot --force --no-sync\", which resets %3$s with all"
+             + " guests that are left. ")
+            .formatted(repair, storage, host, drain);
+    String whenBack = reset + "When " + host + " is back, ";
+    String endDrain = ". After the repair, run on " + host + ": leasehold drain --end";
     return switch (this) {
       case REPAIR -> repair + "; no other host has this disk";
-      case FAILOVER ->
-          steps.formatted(
-              repair, storage, host, "leasehold drain", guest + " then fails over. " + endDrain);
-      case START ->
-          steps.formatted(
-              repair,
-              storage,
-              host,
-              "leasehold drain",
-              "When %s is back, run \"leasehold start %s\". %s".formatted(host, name, endDrain));
-      case BY_HAND ->
-          steps.formatted(
-              repair,
-              storage,
-              host,
-              "leasehold drain --to HOST",
-              "When %s is back, define the guest on HOST, and run there: virsh start %s"
-                  .formatted(host, name));
+      case FAILOVER -> reset + guest + " then fails over" + endDrain;
+      case START -> whenBack + "run \"leasehold start " + name + "\"" + endDrain;
+      case BY_HAND -> whenBack + "define the guest on HOST, and run there: virsh start " + name;
     };
   }
 }

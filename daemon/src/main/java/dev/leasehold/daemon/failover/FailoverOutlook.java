@@ -11,6 +11,7 @@ import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.ha.control.ClusterSnapshot;
+import dev.leasehold.ha.control.Ports;
 import dev.leasehold.ha.host.GuestChecker;
 import dev.leasehold.ha.host.LocalCheck;
 import dev.leasehold.ha.host.OldDefinitions;
@@ -71,15 +72,14 @@ final class FailoverOutlook {
       DaemonContext context,
       LeaseholdConfig config,
       GuestStore store,
+      Ports ports,
       Records hostRecords,
-      StoreWatch watch,
-      String machine,
       Libvirt libvirt) {
     this.context = context;
     this.store = store;
     this.hostRecords = hostRecords;
-    this.watch = watch;
-    this.machine = machine;
+    this.watch = ports.cluster();
+    this.machine = ports.settings().machine();
     this.local = new LocalCheck(config, store, watch, machine, libvirt, context.clock()::bootNanos);
     this.checker = new GuestChecker(local);
     this.forecastDue = context.clock().bootNanos();
@@ -183,8 +183,7 @@ final class FailoverOutlook {
 
   private static Problem withoutHa(HostRecord host) {
     return ProblemKind.HOST_WITHOUT_HA
-        .problem()
-        .with(Field.HOST, host.name())
+        .ofHost(host.name())
         .because(
             host.hasFailover()
                 ? "it lacks the cluster key, has another key, or has a wrong clock"

@@ -20,7 +20,6 @@ import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LeaseManager;
-import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.port.Tasks;
@@ -83,8 +82,7 @@ import java.util.stream.Collectors;
  * JDK's file calls block the carrier of a virtual thread, and all requests share those carriers.
  * Thread-safe.
  */
-public final class FailoverService implements Service, LeaseListener, GuestSource {
-  static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
+public final class FailoverService extends Service implements LeaseListener, GuestSource {
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
@@ -103,7 +101,6 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
    */
   private static final Duration LAST_RECORDS = Duration.ofSeconds(20);
 
-  private final DaemonContext context;
   private final LeaseholdConfig config;
   private final ClusterService cluster;
   private final GuestWatchService libvirt;
@@ -122,7 +119,6 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   private volatile Supplier<Set<Guest>> leftPaused = Set::of;
   private volatile boolean areGuestsListed;
   private volatile boolean retired;
-  private volatile boolean closed;
 
   /** The guests in the previous daemon's last offer. Only the thread of the offers uses this. */
   private Optional<PublishedGuests> previousGuests = Optional.empty();
@@ -143,7 +139,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
 
   /** Creates the service of a daemon that serves libvirt. */
   public FailoverService(DaemonContext context, LeaseholdConfig config, ClusterService cluster) {
-    this.context = context;
+    super(context, "restarts");
     this.config = config;
     this.cluster = cluster;
     this.libvirt = new GuestWatchService(context, config, this::failsOver);
@@ -154,11 +150,6 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
     this.checkWanted = context.tasks().newSignal();
     this.offerWanted = context.tasks().newSignal();
     this.site = new DaemonSite(context, config, fitness);
-  }
-
-  @Override
-  public String name() {
-    return "restarts";
   }
 
   /**
@@ -224,12 +215,12 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
             new GuestStarter(
                 config,
                 context.manager(),
-                cluster.world(),
+                context.world(),
                 libvirt.libvirt(),
                 libvirt.watch(),
                 state,
                 cluster.log(),
-                () -> closed),
+                () -> isClosed()),
             Optional.of(requesting(store, machine, state)),
             site);
     GuestScheduler scheduler = new GuestScheduler(ports);
@@ -238,77 +229,67 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
     controllers = Optional.of(new Controllers(scheduler, guests));
     context.manager().addListener(this);
     context.manager().leases().guardCreation(scheduler::objectionToCreating);
+    Records hostRecords = cluster.cluster().store().records();
     Optional<FailoverOutlook> outlook =
         store.map(
-            it ->
-                new FailoverOutlook(
-                    context,
-                    config,
-                    it,
-                    cluster.cluster().store().records(),
-                    ports.cluster(),
-                    machine.id(),
-                    libvirt.libvirt()));
-    Optional<HostOffers> offers =
-        store.map(it -> new HostOffers(ports, scheduler, it, config.fenceCommand().isPresent()));
+            it -> new FailoverOutlook(context, config, it, ports, hostRecords, libvirt.libvirt()));
     ClusterOverview shown = new ClusterOverview(context.manager(), ports, scheduler, outlook);
     overview = Optional.of(shown);
     LibvirtGuestList list =
         new LibvirtGuestList(
             ConfigFiles.LIBVIRT.resolve("qemu"), ConfigFiles.RUNNING_GUESTS, config.localDisks());
-    repeat(
-        "libvirt",
-        CHECK_INTERVAL,
-        () -> {
-          shown.unrecorded().take(list.read(context.clock().wallTime()));
-          areGuestsListed = true;
-        },
-        context.tasks().newSignal());
+    repeat("libvirt", CHECK_INTERVAL, () -> listGuests(list, shown), context.tasks().newSignal());
     if (hasHa) {
-      fitness.update(scheduler::mayLibvirtBeAutostarting, guests::isHostShuttingDown);
-      repeat("check", CHECK_INTERVAL, () -> check(outlook.orElseThrow(), scheduler), checkWanted);
+      HostOffers offers =
+          new HostOffers(ports, scheduler, store.orElseThrow(), config.fenceCommand().isPresent());
+      FailoverOutlook checked = outlook.orElseThrow();
+      updateFitness();
+      repeat("check", CHECK_INTERVAL, () -> check(checked, scheduler), checkWanted);
       repeat(
           "offers",
           CHECK_INTERVAL,
           () -> {
             if (!retired) {
-              FailoverOutlook checked = outlook.orElseThrow();
               PublishedAlarms alarms = context.events().incidents().published();
-              offers
-                  .orElseThrow()
-                  .update(
-                      checked.verdicts(),
-                      checked.diskFault(),
-                      new Bulletin(alarms, publishedGuests(shown, ports, store.orElseThrow())));
-              shown.take(offers.orElseThrow().survey(), store.orElseThrow());
+              offers.update(
+                  checked.verdicts(),
+                  checked.diskFault(),
+                  new Bulletin(alarms, publishedGuests(shown, ports, store.orElseThrow())));
+              shown.take(offers.survey(), store.orElseThrow());
             }
           },
           offerWanted);
     }
-    repeat(
-        "cluster",
-        POLL_INTERVAL,
-        () -> {
-          Optional<FailoverFacts> before = scheduler.lastSnapshot().map(ClusterSnapshot::facts);
-          scheduler.readCluster();
-          shown.peers().ifPresent(context.events().incidents()::setPeers);
-          scheduler
-              .lastSnapshot()
-              .filter(now -> before.filter(now.facts()::hasSameGuestsAndPolicies).isEmpty())
-              .ifPresent(_ -> checkWanted.raise());
-          shown.reportUnresponsiveHosts(context.events().hosts());
-        },
-        readWanted);
-    repeat(
-        "guests",
-        POLL_INTERVAL,
-        () -> {
-          scheduler.round();
-          if (hasHa) {
-            fitness.update(scheduler::mayLibvirtBeAutostarting, guests::isHostShuttingDown);
-          }
-        },
-        scheduler.wakeSignal());
+    repeat("cluster", POLL_INTERVAL, () -> readCluster(scheduler, shown), readWanted);
+    repeat("guests", POLL_INTERVAL, () -> runRound(scheduler), scheduler.wakeSignal());
+  }
+
+  private void listGuests(LibvirtGuestList list, ClusterOverview shown) {
+    shown.unrecorded().take(list.read(context.clock().wallTime()));
+    areGuestsListed = true;
+  }
+
+  private void readCluster(GuestScheduler scheduler, ClusterOverview shown) {
+    Optional<FailoverFacts> before = scheduler.lastSnapshot().map(ClusterSnapshot::facts);
+    scheduler.readCluster();
+    shown.peers().ifPresent(context.events().incidents()::setPeers);
+    scheduler
+        .lastSnapshot()
+        .filter(now -> before.filter(now.facts()::hasSameGuestsAndPolicies).isEmpty())
+        .ifPresent(_ -> checkWanted.raise());
+    shown.reportUnresponsiveHosts(context.events().hosts());
+  }
+
+  private void runRound(GuestScheduler scheduler) {
+    scheduler.round();
+    if (config.restarts().isOn()) {
+      updateFitness();
+    }
+  }
+
+  private void updateFitness() {
+    Controllers all = controllers.orElseThrow();
+    fitness.update(all.scheduler()::mayLibvirtBeAutostarting, all.guests()::isHostShuttingDown);
   }
 
   /**
@@ -365,13 +346,16 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   private GuestNotes openNotes(Path state) throws IOException {
     Path own = state.resolve("guests");
     Path untilBoot = context.environment().runDirectory().resolve("leasehold.guests");
-    for (Path directory : List.of(own, untilBoot)) {
-      Files.setPosixFilePermissions(
-          Files.createDirectories(directory), PosixFilePermissions.fromString("rwx------"));
-    }
+    makePrivate(own);
+    makePrivate(untilBoot);
     return new GuestNotes(
         RecordDirectory.readableByAll(own.resolve("notes")),
         RecordDirectory.runtime(untilBoot, 1 << 20));
+  }
+
+  private static void makePrivate(Path directory) throws IOException {
+    Files.setPosixFilePermissions(
+        Files.createDirectories(directory), PosixFilePermissions.fromString("rwx------"));
   }
 
   private static Duration autostartDelay() {
@@ -402,12 +386,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
 
   /** The identity of the lockspace that this host has joined, or was a member of last. */
   private Optional<UUID> clusterId() {
-    context
-        .manager()
-        .lockspaces()
-        .find(LOCKSPACE)
-        .flatMap(LockspaceView::identity)
-        .ifPresent(identity -> clusterId = Optional.of(identity.id()));
+    context.storeId().ifPresent(id -> clusterId = Optional.of(id));
     return clusterId;
   }
 
@@ -452,7 +431,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
     Threads.start(
         "leasehold-" + name,
         () -> {
-          while (!closed) {
+          while (!isClosed()) {
             long seen = hurry.version();
             try {
               step.take();
@@ -465,13 +444,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
             boolean isBusy =
                 config.restarts().isOn()
                     || controllers.filter(it -> it.scheduler().isAnyWaiting()).isPresent();
-            Duration interval = isBusy ? period : IDLE_INTERVAL;
-            // Each thread waits until the next multiple of the interval, so that one wake-up of the
-            // daemon serves all of them.
-            if (hurry.await(
-                seen,
-                interval.minusNanos(
-                    Math.floorMod(context.clock().bootNanos(), interval.toNanos())))) {
+            if (hurry.await(seen, context.untilNextTick(isBusy ? period : IDLE_INTERVAL))) {
               context.tasks().sleep(MIN_PAUSE);
             }
           }
@@ -627,7 +600,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
 
   @Override
   public void close() {
-    closed = true;
+    super.close();
     controllers.ifPresent(it -> it.scheduler().retire());
   }
 }

@@ -15,7 +15,6 @@ import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.ha.host.GuestFiles;
 import dev.leasehold.lease.Clock;
-import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.libvirt.client.Availability;
 import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.libvirt.client.Halt;
@@ -26,19 +25,15 @@ import dev.leasehold.libvirt.domain.DirectoryScan;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
-import dev.leasehold.libvirt.domain.StatusFile;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Report;
 import dev.leasehold.storage.Reason;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.ExecutionException;
@@ -52,7 +47,7 @@ import java.util.function.BiPredicate;
  * The daemon's connection to libvirt. It runs the {@link GuestWatch}, with or without HA, reports
  * the guests that are halted or cannot use a disk, and repairs their checkpoints. Thread-safe.
  */
-public final class GuestWatchService implements Service, LeaseListener {
+public final class GuestWatchService extends Service implements LeaseListener {
   /** The least pause between two rounds, because a hostile QEMU can send events at any rate. */
   private static final Duration MIN_PAUSE = Duration.ofMillis(500);
 
@@ -70,13 +65,17 @@ public final class GuestWatchService implements Service, LeaseListener {
    */
   private static final Duration AFTER_OUTAGE = Duration.ofMinutes(3);
 
-  private final DaemonContext context;
   private final String hostName;
   private final BiPredicate<UUID, String> failsOver;
   private final Libvirt libvirt;
   private final GuestWatch watch;
   private final boolean hasFailover;
   private final ImageAlarms images;
+  private final CheckpointRepair checkpoints;
+
+  /** The running guests, for the thread that repairs checkpoints. */
+  private final DirectoryScan<List<DomainStatus>> statuses =
+      ImageAlarms.scanOf(ConfigFiles.RUNNING_GUESTS);
 
   /** The stacks are small, because the daemon's memory is locked. */
   private final ExecutorService probeThreads =
@@ -86,7 +85,6 @@ public final class GuestWatchService implements Service, LeaseListener {
   private final Tasks.Signal woken;
   private volatile Optional<Libvirt.Subscription> subscription = Optional.empty();
   private volatile Optional<Long> outageEndedAt = Optional.empty();
-  private volatile boolean closed;
 
   /**
    * Creates the service of a daemon that serves libvirt.
@@ -95,7 +93,7 @@ public final class GuestWatchService implements Service, LeaseListener {
    */
   GuestWatchService(
       DaemonContext context, LeaseholdConfig config, BiPredicate<UUID, String> failsOver) {
-    this.context = context;
+    super(context, "events of libvirt");
     this.hostName = config.hostName().orElseGet(HostName::current);
     this.failsOver = failsOver;
     this.woken = context.tasks().newSignal();
@@ -105,6 +103,7 @@ public final class GuestWatchService implements Service, LeaseListener {
     this.watch = new GuestWatch(libvirt, new ThisHost());
     this.hasFailover = config.restarts().isOn();
     this.images = new ImageAlarms(ConfigFiles.RUNNING_GUESTS, new ImageHost(), this::startProbe);
+    this.checkpoints = new CheckpointRepair(libvirt, Checkpoint::directoryOf, context.log()::info);
   }
 
   /** Waits a moment for the probe, so that one thread serves all images on healthy storage. */
@@ -130,60 +129,43 @@ public final class GuestWatchService implements Service, LeaseListener {
   }
 
   @Override
-  public String name() {
-    return "events of libvirt";
-  }
-
-  @Override
   public void start() {
     context.manager().addListener(this);
     subscription = Optional.of(libvirt.subscribe(watch));
     Threads.start("leasehold-guest-watch", this::keepWorking);
-    Threads.start("leasehold-images", this::keepCheckingImages);
-    Threads.start("leasehold-checkpoints", this::keepRepairingCheckpoints);
+    repeat("leasehold-images", IMAGE_CHECK_INTERVAL, this::checkImages);
+    repeat("leasehold-checkpoints", CHECKPOINT_INTERVAL, this::repairCheckpoints);
   }
 
-  private void keepRepairingCheckpoints() {
-    Path directory = ConfigFiles.RUNNING_GUESTS;
-    Map<String, StatusFile> files = new HashMap<>();
-    DirectoryScan<List<DomainStatus>> guests =
-        new DirectoryScan<>(directory, () -> RunningGuest.statuses(directory, files));
-    CheckpointRepair repair =
-        new CheckpointRepair(libvirt, Checkpoint::directoryOf, context.log()::info);
-    while (!closed) {
-      try {
-        if (watch.availability() == Availability.CONNECTED) {
-          repair.poll(guests.current(), this::hasValidLeases, context.clock().wallTime());
-        }
-      } catch (RuntimeException e) {
-        context.log().warn("the checkpoints of guests cannot be checked: " + Reason.of(e));
-        context.tasks().sleep(IMAGE_CHECK_INTERVAL);
+  private void repairCheckpoints() {
+    try {
+      if (watch.availability() == Availability.CONNECTED) {
+        checkpoints.poll(statuses.current(), this::hasValidLeases, context.clock().wallTime());
       }
-      context.tasks().sleep(CHECKPOINT_INTERVAL);
+    } catch (RuntimeException e) {
+      context.log().warn("the checkpoints of guests cannot be checked: " + Reason.of(e));
+      context.tasks().sleep(IMAGE_CHECK_INTERVAL);
     }
   }
 
   private boolean hasValidLeases(UUID guest) {
-    return context.manager().leases().snapshot().holdersOf(LeaseSnapshot::granted).stream()
+    return context.resources().holdersOf(LeaseSnapshot::granted).stream()
         .anyMatch(
             holder ->
                 holder.label().guestUuid().equals(Optional.of(guest))
                     && holder.killAttempts() == 0);
   }
 
-  private void keepCheckingImages() {
-    while (!closed) {
-      try {
-        images.poll();
-      } catch (RuntimeException e) {
-        context.log().warn("the images of guests cannot be checked: " + Reason.of(e));
-      }
-      context.tasks().sleep(IMAGE_CHECK_INTERVAL);
+  private void checkImages() {
+    try {
+      images.poll();
+    } catch (RuntimeException e) {
+      context.log().warn("the images of guests cannot be checked: " + Reason.of(e));
     }
   }
 
   private void keepWorking() {
-    while (!closed) {
+    while (!isClosed()) {
       long seen = woken.version();
       boolean isBusy = true;
       try {
@@ -229,7 +211,7 @@ public final class GuestWatchService implements Service, LeaseListener {
 
   @Override
   public void close() {
-    closed = true;
+    super.close();
     woken.raise();
     subscription.ifPresent(Libvirt.Subscription::close);
   }
@@ -254,9 +236,7 @@ public final class GuestWatchService implements Service, LeaseListener {
     @Override
     public Optional<Long> storeRenewedAt() {
       return context
-          .manager()
-          .lockspaces()
-          .find(FailoverService.LOCKSPACE)
+          .store()
           .filter(it -> !it.dead() && it.lastResult().isEmpty() && it.renewedBootNanos() != 0)
           .map(LockspaceView::renewedBootNanos);
     }
@@ -303,7 +283,7 @@ public final class GuestWatchService implements Service, LeaseListener {
     @Override
     public boolean isAfterOutage() {
       return outageEndedAt.filter(at -> nanos() - at < AFTER_OUTAGE.toNanos()).isPresent()
-          || context.manager().lockspaces().all().stream()
+          || context.lockspaces().stream()
               .map(space -> space.spec().name())
               .filter(name -> FailoverService.hasLeaseholdFormat(context.manager(), name))
               .flatMap(name -> context.manager().outages().view(name).stream())

@@ -80,7 +80,7 @@ final class ImageAlarms {
 
   private record Key(String guest, int pid, String path) {
     Problem named(ProblemKind kind) {
-      return kind.problem().with(Field.GUEST, guest).with(Field.FILE, path);
+      return kind.ofGuest(guest).with(Field.FILE, path);
     }
   }
 
@@ -97,8 +97,13 @@ final class ImageAlarms {
     this.probes =
         new DiskProbes(
             host.clock()::bootNanos, host::storeRenewedAt, (_, probe) -> threads.accept(probe));
+    this.guests = scanOf(directory);
+  }
+
+  /** Returns a new scan of the status files of running guests, for the use of one thread. */
+  static DirectoryScan<List<DomainStatus>> scanOf(Path directory) {
     Map<String, StatusFile> files = new HashMap<>();
-    this.guests = new DirectoryScan<>(directory, () -> RunningGuest.statuses(directory, files));
+    return new DirectoryScan<>(directory, () -> RunningGuest.statuses(directory, files));
   }
 
   List<Problem> problems() {

@@ -24,25 +24,18 @@ import java.util.List;
  * GuestStore#withdraw withdraws} them, so that no other host restarts a guest with the disks that
  * it had back then. Thread-safe.
  */
-public final class RecordWithdrawal implements Service {
+public final class RecordWithdrawal extends Service {
   private static final Duration JOINING_INTERVAL = Duration.ofSeconds(1);
   private static final Duration RETRY_DELAY = Duration.ofSeconds(20);
 
-  private final DaemonContext context;
   private final LeaseholdConfig config;
   private final ClusterService cluster;
-  private volatile boolean closed;
 
   /** Creates the service for a configuration without {@code restart_guests}. */
   public RecordWithdrawal(DaemonContext context, LeaseholdConfig config, ClusterService cluster) {
+    super(context, "withdrawal from failover");
     this.cluster = cluster;
-    this.context = context;
     this.config = config;
-  }
-
-  @Override
-  public String name() {
-    return "withdrawal from failover";
   }
 
   @Override
@@ -60,7 +53,7 @@ public final class RecordWithdrawal implements Service {
             state,
             config.diskLeaseDir(),
             () -> new PlaceholderClaim(context.manager(), host));
-    while (!closed) {
+    while (!isClosed()) {
       if (cluster.cluster().watch().member().isEmpty()) {
         context.tasks().sleep(JOINING_INTERVAL);
         continue;
@@ -91,10 +84,5 @@ public final class RecordWithdrawal implements Service {
         .flatMap(name -> GuestFiles.of(name).stream())
         .filter(guest -> !guest.status().isStarting())
         .toList();
-  }
-
-  @Override
-  public void close() {
-    closed = true;
   }
 }

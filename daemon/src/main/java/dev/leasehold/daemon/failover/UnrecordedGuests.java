@@ -163,8 +163,7 @@ final class UnrecordedGuests {
         if (guest.hasProcess() && next.host().liveness().filter(FAILED::contains).isPresent()) {
           problems.add(
               ProblemKind.GUEST_DOWN
-                  .problem()
-                  .with(Field.GUEST, guest.name())
+                  .ofGuest(guest.name())
                   .with(Field.HOST, next.host().host())
                   .because(next.row().cause()));
         }

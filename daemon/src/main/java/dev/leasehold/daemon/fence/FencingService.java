@@ -52,16 +52,15 @@ import java.util.Optional;
  * tries the service gives up until the host renews again, and the leases expire by time as they do
  * without a command. Thread-safe.
  */
-public final class FencingService implements Service, LeaseListener {
+public final class FencingService extends Service implements LeaseListener {
   private static final long MAX_SECONDS = 60;
   private static final long MIN_SECONDS = 10;
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
-  private static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
+  private static final Name LOCKSPACE = DaemonContext.STORE;
   private static final Name CLAIM = Name.of("fencing");
   private static final String UNIT = "leasehold-fence";
 
-  private final DaemonContext context;
   private final LeaseManager manager;
   private final LeaseholdConfig config;
   private final String command;
@@ -69,8 +68,6 @@ public final class FencingService implements Service, LeaseListener {
 
   /** The unresponsive hosts by host id. Only the last generation of each counts. */
   private final Map<Long, UnresponsiveHost> unresponsive = new HashMap<>();
-
-  private volatile boolean closed;
 
   /** When this host's last renewal succeeded, by the boot-time clock. */
   private volatile long lastRenewal = Long.MIN_VALUE;
@@ -84,22 +81,17 @@ public final class FencingService implements Service, LeaseListener {
    * @param command the command for /bin/sh; exit code 0 means that the host's power is off
    */
   public FencingService(DaemonContext context, LeaseholdConfig config, String command) {
-    this.context = context;
+    super(context, "fencing");
     this.manager = context.manager();
     this.config = config;
     this.command = command;
   }
 
   @Override
-  public String name() {
-    return "fencing";
-  }
-
-  @Override
   public void start() {
     manager.addListener(this);
     context.tasks().start("heartbeats", this::watch);
-    manager.lockspaces().find(LOCKSPACE).ifPresent(this::joined);
+    context.store().ifPresent(this::joined);
   }
 
   /** Closes the service, because the lease {@code fencing} would keep the lockspace in use. */
@@ -110,7 +102,7 @@ public final class FencingService implements Service, LeaseListener {
 
   @Override
   public void close() {
-    closed = true;
+    super.close();
     manager.removeListener(this);
   }
 
@@ -136,7 +128,7 @@ public final class FencingService implements Service, LeaseListener {
   /** Polls more often than the renewals do, to know since when a host has been unresponsive. */
   private void watch() {
     Duration pause = Duration.ofMillis(500L * config.ioTimeout());
-    while (!closed) {
+    while (!isClosed()) {
       try {
         poll(hosts());
       } catch (LeaseException | StorageException e) {
@@ -164,9 +156,8 @@ public final class FencingService implements Service, LeaseListener {
   }
 
   private LeaseArea area(BlockStore store) throws LeaseException {
-    return manager
-        .lockspaces()
-        .find(LOCKSPACE)
+    return context
+        .store()
         .flatMap(LockspaceView::geometry)
         .map(geometry -> new LeaseArea(store, 0, geometry))
         .orElseThrow(() -> new LeaseException(ErrorCode.ENOSPC, "this host has not joined"));
@@ -241,7 +232,7 @@ public final class FencingService implements Service, LeaseListener {
         hosts.stream()
             .filter(one -> one.hostId() == host.hostId() && one.generation() == host.generation())
             .findAny();
-    if (seen.isPresent() && !closed) {
+    if (seen.isPresent() && !isClosed()) {
       noteLateRenewal();
       UnresponsiveHost found;
       synchronized (unresponsive) {
@@ -340,7 +331,7 @@ public final class FencingService implements Service, LeaseListener {
                   command,
                   Map.of("LEASEHOLD_HOST", HostNames.displayName(name)));
           BlockStore store = context.ports().storage().open(config.lockspacePath(), TIMEOUT)) {
-        Optional<LockspaceView> here = manager.lockspaces().find(LOCKSPACE);
+        Optional<LockspaceView> here = context.store();
         if (here.isEmpty() || !mayAsk(process)) {
           return true;
         }
@@ -372,7 +363,7 @@ public final class FencingService implements Service, LeaseListener {
         ConfiguredCommand.Result result =
             process.run(
                 Math.min(left, MAX_SECONDS),
-                () -> closed || lastFault >= begun || isSpared() || !isUnchanged(area, record));
+                () -> isClosed() || lastFault >= begun || isSpared() || !isUnchanged(area, record));
         if (result.isCancelled()) {
           String why =
               "its heartbeat is back, or this host cannot read the storage, or this daemon is"
@@ -387,7 +378,7 @@ public final class FencingService implements Service, LeaseListener {
           failed(seen, message + "; the daemon's log says why");
           return false;
         }
-        if (closed) {
+        if (isClosed()) {
           return true;
         }
         // Read again, to include what the host wrote in its last second.
@@ -461,7 +452,7 @@ public final class FencingService implements Service, LeaseListener {
         context.tasks().sleep(POLL_INTERVAL);
         boolean same = read(area, record.ownerId()).equals(record);
         long now = now();
-        if (!same || closed || now - last > 3 * POLL_INTERVAL.toNanos() || lastFault >= begun) {
+        if (!same || isClosed() || now - last > 3 * POLL_INTERVAL.toNanos() || lastFault >= begun) {
           return false;
         }
         last = now;

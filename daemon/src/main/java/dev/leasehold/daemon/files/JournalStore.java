@@ -7,10 +7,6 @@ import java.util.Optional;
 
 /** The port to the file that has the journal's lines. Not thread-safe. */
 public interface JournalStore {
-  /** Returns the real file at a path. */
-  static JournalStore at(Path path) {
-    return new JournalFile(path);
-  }
 
   /** Returns the path of the file, for messages. */
   Path path();

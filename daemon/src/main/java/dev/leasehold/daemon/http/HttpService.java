@@ -16,7 +16,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Serves {@code /metrics}, {@code /status.json} and the files of the status page. */
-public final class HttpService implements Service {
+public final class HttpService extends Service {
   /** Limits the size of a write, because the JDK's server makes several copies of its bytes. */
   private static final int MAX_WRITE_BYTES = 8 * 1024;
 
@@ -45,16 +45,12 @@ public final class HttpService implements Service {
 
   /** Creates the service, which serves nothing before {@link #start}. */
   public HttpService(ListenAddress address, StatusProvider status) {
+    super(status.daemon().context(), "http");
     this.address = address;
     this.daemon = status.daemon();
     this.metrics = new Metrics(daemon);
     this.state = new Recent(() -> bytes(status.pageForListener()));
     this.numbers = new Recent(metrics::text);
-  }
-
-  @Override
-  public String name() {
-    return "http";
   }
 
   /** Returns false: any user of this host can take the port first, and guests must still start. */
@@ -156,6 +152,7 @@ public final class HttpService implements Service {
 
   @Override
   public void close() {
+    super.close();
     daemon.manager().removeListener(metrics);
     listener.ifPresent(HttpListener::close);
   }

@@ -17,7 +17,6 @@ import dev.leasehold.daemon.service.Service;
 import dev.leasehold.daemon.witness.WitnessSocket;
 import dev.leasehold.ha.host.HostInventory;
 import dev.leasehold.ha.record.MemoryCapacity;
-import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.libvirt.leases.Log;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.storage.Reason;
@@ -35,12 +34,11 @@ import java.util.function.Supplier;
  * joins nothing before {@link #join}, because another daemon may still be in charge of libvirt's
  * socket.
  */
-public final class ClusterService implements Service {
+public final class ClusterService extends Service {
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
   private static final Duration SSH_POLL_INTERVAL = Duration.ofSeconds(2);
   private static final Duration SSH_RETRY_INTERVAL = Duration.ofSeconds(30);
 
-  private final DaemonContext context;
   private final LeaseholdConfig config;
   private final HostSystem host;
   private final WitnessSocket witnesses;
@@ -52,7 +50,6 @@ public final class ClusterService implements Service {
   private final AtomicBoolean hasBegun = new AtomicBoolean();
   private final OtherWatchdogClients watchdogClients;
   private volatile LongSupplier committedMemory = () -> 0;
-  private volatile boolean closed;
 
   /**
    * Creates the cluster of this configuration.
@@ -60,7 +57,7 @@ public final class ClusterService implements Service {
    * @param version the version of this program, which the host publishes
    */
   public ClusterService(DaemonContext context, LeaseholdConfig config, String version) {
-    this.context = context;
+    super(context, "cluster");
     this.config = config;
     Path state = context.environment().stateDirectory();
     this.host = new LinuxHost(context.ports().storage(), context.clock(), state);
@@ -125,11 +122,6 @@ public final class ClusterService implements Service {
     return new LibvirtService.LeaseLog(context);
   }
 
-  /** Returns the ports and the directory that the leases and the starts of guests need. */
-  public DiskLeases.World world() {
-    return LibvirtService.world(context);
-  }
-
   /** Returns the watch on this host's libvirt, whose result this host publishes. */
   public UnprotectedLibvirt unprotected() {
     return unprotected;
@@ -137,11 +129,6 @@ public final class ClusterService implements Service {
 
   OutageReporter outages() {
     return outages;
-  }
-
-  @Override
-  public String name() {
-    return "cluster";
   }
 
   @Override
@@ -161,13 +148,13 @@ public final class ClusterService implements Service {
       cluster.start();
       context.kept().dropOtherPorts(config.outages().listen());
       witnesses.start(cluster::needsWitnesses, cluster::receive);
-      Threads.start("leasehold-outage-risks", this::pollOutageRisks);
+      repeat("leasehold-outage-risks", POLL_INTERVAL, this::pollOutageRisks);
     }
   }
 
   private void followSshKeys() {
     String warned = "";
-    while (!closed) {
+    while (!isClosed()) {
       try {
         if (!config.maintenance().usesOurSsh()) {
           ssh.end();
@@ -196,11 +183,8 @@ public final class ClusterService implements Service {
   }
 
   private void pollOutageRisks() {
-    while (!closed) {
-      space.poll();
-      watchdogClients.poll(cluster.outage());
-      context.tasks().sleep(POLL_INTERVAL);
-    }
+    space.poll();
+    watchdogClients.poll(cluster.outage());
   }
 
   @Override
@@ -210,7 +194,7 @@ public final class ClusterService implements Service {
 
   @Override
   public void close() {
-    closed = true;
+    super.close();
     cluster.close();
     witnesses.close();
   }

@@ -2,7 +2,6 @@
 package dev.leasehold.daemon.libvirt;
 
 import dev.leasehold.cluster.Cluster;
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
@@ -14,10 +13,7 @@ import dev.leasehold.daemon.files.EventFile;
 import dev.leasehold.daemon.files.SealedHistory;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
-import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.linux.Threads;
-import dev.leasehold.ondisk.LockspaceIdentity;
-import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Report;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -32,7 +28,7 @@ import java.util.UUID;
  * Copies this host's events into the {@link SealedHistory}. It works on a thread of its own, for
  * which nothing waits, and only while the renewals succeed.
  */
-public final class HistoryPublisher implements Service {
+public final class HistoryPublisher extends Service {
 
   /** A burst of events, as in a failover, causes one write in this time. */
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(2);
@@ -40,11 +36,9 @@ public final class HistoryPublisher implements Service {
   /** After so many polls without an event, the record is checked for a loss and for a new key. */
   private static final int POLLS_PER_CHECK = 15;
 
-  private final DaemonContext context;
   private final Cluster cluster;
   private final HistoryArea area;
   private final Failures failures = new Failures();
-  private volatile boolean closed;
 
   /** The latest events at the last publication that has succeeded, and the record with them. */
   private List<DaemonEvent> published = List.of();
@@ -53,14 +47,9 @@ public final class HistoryPublisher implements Service {
 
   /** Creates the publisher for the store of a cluster. */
   public HistoryPublisher(DaemonContext context, Cluster cluster) {
-    this.context = context;
+    super(context, "history");
     this.cluster = cluster;
     this.area = cluster.store().history();
-  }
-
-  @Override
-  public String name() {
-    return "history";
   }
 
   @Override
@@ -70,7 +59,7 @@ public final class HistoryPublisher implements Service {
 
   private void follow() {
     List<DaemonEvent> tried = List.of();
-    for (long poll = 0; !closed; poll++) {
+    for (long poll = 0; !isClosed(); poll++) {
       List<DaemonEvent> latest = context.events().last();
       if (!cluster.isHealthy()) {
         failures.suspend();
@@ -85,15 +74,13 @@ public final class HistoryPublisher implements Service {
           failures.add(context.clock().bootNanos(), cluster.store().path() + ": " + Reason.of(e));
         }
       }
-      // The other polls also wake at multiples of their intervals, so one wake-up serves all.
-      long late = Math.floorMod(context.clock().bootNanos(), POLL_INTERVAL.toNanos());
-      context.tasks().sleep(POLL_INTERVAL.minusNanos(late));
+      context.tasks().sleep(context.untilNextTick(POLL_INTERVAL));
     }
   }
 
   private void publish(List<DaemonEvent> latest) throws IOException {
     Optional<ClusterKey> key = ClusterKey.find(ClusterKey.FILE);
-    Optional<UUID> id = key.flatMap(_ -> clusterId());
+    Optional<UUID> id = key.flatMap(_ -> context.storeId());
     String host = context.manager().config().shownHostName();
     if (id.isEmpty() || latest.isEmpty()) {
       return;
@@ -118,15 +105,6 @@ public final class HistoryPublisher implements Service {
     published = latest;
   }
 
-  private Optional<UUID> clusterId() {
-    return context
-        .manager()
-        .lockspaces()
-        .find(Name.of(LeaseholdConfig.LOCKSPACE))
-        .flatMap(LockspaceView::identity)
-        .map(LockspaceIdentity::id);
-  }
-
   @Override
   public void report(Report.Builder report) {
     failures.problem().ifPresent(report::addProblem);
@@ -135,11 +113,6 @@ public final class HistoryPublisher implements Service {
   @Override
   public boolean mayPersist(Problem problem, Report report) {
     return failures.mayPersist(problem);
-  }
-
-  @Override
-  public void close() {
-    closed = true;
   }
 
   /** Makes a problem of publications that keep failing while the renewals succeed. Thread-safe. */

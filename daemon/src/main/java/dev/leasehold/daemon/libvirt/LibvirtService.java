@@ -37,9 +37,7 @@ import dev.leasehold.libvirt.leases.ResumeOverride;
 import dev.leasehold.libvirt.virtlockd.server.VirtlockdServer;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.HostName;
-import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.Mounts;
-import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.InheritedDescriptors;
 import dev.leasehold.linux.socket.RebindingListener;
 import dev.leasehold.linux.socket.SocketFile;
@@ -66,7 +64,7 @@ import java.util.stream.Stream;
  * (docs/spec/libvirt-lockd.md 1). If systemd listens at that socket, the service uses systemd's
  * descriptor.
  */
-public final class LibvirtService implements Service {
+public final class LibvirtService extends Service {
   /** The socket to which libvirt's system daemon connects. */
   public static final String SYSTEM_SOCKET = "/run/libvirt/virtlockd-sock";
 
@@ -83,7 +81,6 @@ public final class LibvirtService implements Service {
   /** One connection stays open for every running guest. */
   private static final int MAX_CONNECTIONS = 16_384;
 
-  private final DaemonContext context;
   private final LeaseholdConfig config;
   private final ClusterService clusterService;
   private final Cluster cluster;
@@ -99,8 +96,6 @@ public final class LibvirtService implements Service {
   /** A guest with a disk that other hosts reach, while they cannot see its lease. */
   private volatile Optional<String> exposedGuest = Optional.empty();
 
-  private volatile boolean closed;
-
   /** Serves the socket of this configuration. */
   public LibvirtService(
       DaemonContext context,
@@ -108,8 +103,8 @@ public final class LibvirtService implements Service {
       ClusterService clusterService,
       DiskLeases.StartListener startListener,
       Libvirt libvirt) {
+    super(context, "libvirt");
     this.libvirt = libvirt;
-    this.context = context;
     this.config = config;
     this.clusterService = clusterService;
     this.cluster = clusterService.cluster();
@@ -118,17 +113,10 @@ public final class LibvirtService implements Service {
         new DiskLeases(
             context.manager(),
             cluster,
-            clusterService.world(),
+            context.world(),
             config,
             startListener,
             clusterService.log());
-  }
-
-  /** Collects the ports and the directory that {@link DiskLeases} needs. */
-  public static DiskLeases.World world(DaemonContext context) {
-    LinuxPorts ports = context.ports();
-    return new DiskLeases.World(
-        ports.tasks(), ports.processes(), ports.clock(), DiskLeases.World.GUESTS);
   }
 
   /** Turns failed joins and unprotected guests into events, and writes the rest to the log. */
@@ -179,11 +167,6 @@ public final class LibvirtService implements Service {
     }
   }
 
-  @Override
-  public String name() {
-    return "libvirt";
-  }
-
   /**
    * Starts to serve. The lockspace is joined in the background, and a guest that is started
    * meanwhile waits for the join.
@@ -203,12 +186,10 @@ public final class LibvirtService implements Service {
         new VirtlockdServer(listener, leases, uid, MAX_CONNECTIONS, context.log()::log);
     server = Optional.of(started);
     started.start();
-    // This is a platform thread, because the JDK's file calls block the carrier of a virtual
-    // thread, and all requests share the carriers.
-    Threads.start("leasehold-directory", this::watch);
-    Threads.start("leasehold-layers", this::watchLayers);
+    repeat("leasehold-directory", POLL_INTERVAL, this::pollStore);
+    repeat("leasehold-layers", POLL_INTERVAL, this::pollLayers);
     if (context.environment().ownsState()) {
-      Threads.start("leasehold-unknown-guests", this::watchGuestsWithoutLeases);
+      repeat("leasehold-unknown-guests", UNKNOWN_GUESTS, this::pollGuestsWithoutLeases);
     }
   }
 
@@ -217,14 +198,11 @@ public final class LibvirtService implements Service {
    * lockd. Before the setup the lease directory may not be the right one. Pauses each guest that
    * runs with the disk of another guest.
    */
-  private void watchGuestsWithoutLeases() {
-    while (!closed) {
-      if (leases.hasUnknownGuests() && LockSocket.usesLockd()) {
-        leases.adoptUnknownGuests();
-      }
-      leases.secondWriters().forEach(this::pause);
-      context.tasks().sleep(UNKNOWN_GUESTS);
+  private void pollGuestsWithoutLeases() {
+    if (leases.hasUnknownGuests() && LockSocket.usesLockd()) {
+      leases.adoptUnknownGuests();
     }
+    leases.secondWriters().forEach(this::pause);
   }
 
   /** Returns the guests that libvirt has left paused, although no person has paused them. */
@@ -255,24 +233,18 @@ public final class LibvirtService implements Service {
    * Polls the lease store's storage for problems. While that storage hangs, this method blocks, and
    * the last findings stay in the report.
    */
-  private void watch() {
-    while (!closed) {
-      storage = cluster.store().storageFindings();
-      exposedGuest = exposedGuest();
-      context.tasks().sleep(POLL_INTERVAL);
-    }
+  private void pollStore() {
+    storage = cluster.store().storageFindings();
+    exposedGuest = exposedGuest();
   }
 
   /** Polls the block devices below the store and all disks, any of which may hang. */
-  private void watchLayers() {
-    while (!closed) {
-      unsafeLayers =
-          Stream.concat(
-                  cluster.store().layerFindings().stream(),
-                  ReplicationCheck.ofRunningGuests().stream())
-              .toList();
-      context.tasks().sleep(POLL_INTERVAL);
-    }
+  private void pollLayers() {
+    unsafeLayers =
+        Stream.concat(
+                cluster.store().layerFindings().stream(),
+                ReplicationCheck.ofRunningGuests().stream())
+            .toList();
   }
 
   /** Names a guest that has an exclusive disk on shared storage, if leases are on local storage. */
@@ -281,7 +253,7 @@ public final class LibvirtService implements Service {
     if (Sharing.ofFile(config.diskLeaseDir(), mounts) != Sharing.LOCAL) {
       return Optional.empty();
     }
-    ResourceSnapshot held = context.manager().leases().snapshot();
+    ResourceSnapshot held = context.resources();
     Set<HolderId> exposed =
         held.leases().stream()
             .filter(lease -> lease.mode() == HoldMode.EXCLUSIVE) // backing files are only read
@@ -306,7 +278,7 @@ public final class LibvirtService implements Service {
   private boolean isAlone() {
     String own = config.hostName().orElseGet(HostName::current);
     try {
-      return context.manager().lockspaces().hostStatus(Name.of(LeaseholdConfig.LOCKSPACE)).stream()
+      return context.manager().lockspaces().hostStatus(DaemonContext.STORE).stream()
           .allMatch(host -> HostNames.mayBeOf(host.ownerName().toString(), own));
     } catch (LeaseException e) {
       return false;
@@ -330,11 +302,7 @@ public final class LibvirtService implements Service {
         .recordFaults()
         .forEach(cause -> report.addProblem(ProblemKind.RECORD_FAILS.problem().because(cause)));
     reportUnprotectedHosts(report);
-    context
-        .manager()
-        .lockspaces()
-        .find(Name.of(LeaseholdConfig.LOCKSPACE))
-        .ifPresent(joined -> reportNotApplied(joined, report));
+    context.store().ifPresent(joined -> reportNotApplied(joined, report));
     unsafeLayers.forEach(report::addProblem);
     for (Problem found : storage) {
       if (found.topic() != Topic.SHARED || !isLocalStoreIntended()) {
@@ -349,10 +317,9 @@ public final class LibvirtService implements Service {
    * lease.
    */
   private void reportUnprotectedHosts(Report.Builder report) {
-    Name lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
-    Optional<LockspaceView> joined = context.manager().lockspaces().find(lockspace);
+    Optional<LockspaceView> joined = context.store();
     List<HostView> others =
-        context.manager().lockspaces().hostsIfKnown(lockspace).stream()
+        context.manager().lockspaces().hostsIfKnown(DaemonContext.STORE).stream()
             .filter(host -> host.state() == HostState.LIVE || host.state() == HostState.UNKNOWN)
             .filter(host -> joined.filter(own -> own.spec().hostId() != host.hostId()).isPresent())
             .toList();
@@ -361,17 +328,14 @@ public final class LibvirtService implements Service {
         cluster.hosts().stream().filter(record -> members.contains(record.member())).toList();
     for (HostRecord host : records) {
       if (host.facts().isUnprotected()) {
-        report.addProblem(ProblemKind.HOST_UNPROTECTED.problem().with(Field.HOST, host.name()));
+        report.addProblem(ProblemKind.HOST_UNPROTECTED.ofHost(host.name()));
       }
     }
     Optional<String> ignoring = hostWithoutNetworkLeases(others, records);
     if (ignoring.isPresent()) {
       for (String guest : leases.guestsThatNeedNetworkLeases()) {
         report.addProblem(
-            ProblemKind.HOST_IGNORES_LEASE
-                .problem()
-                .with(Field.GUEST, guest)
-                .with(Field.HOST, ignoring.get()));
+            ProblemKind.HOST_IGNORES_LEASE.ofGuest(guest).with(Field.HOST, ignoring.get()));
       }
     }
   }
@@ -444,7 +408,7 @@ public final class LibvirtService implements Service {
       return found;
     }
     return exposedGuest
-        .map(guest -> ProblemKind.LEASES_HIDDEN.problem().with(Field.GUEST, guest))
+        .map(guest -> ProblemKind.LEASES_HIDDEN.ofGuest(guest))
         .orElse(ProblemKind.STORE_NOT_SHARED.problem())
         .because(found.cause());
   }
@@ -534,7 +498,7 @@ public final class LibvirtService implements Service {
 
   @Override
   public void close() {
-    closed = true;
+    super.close();
     server.ifPresent(VirtlockdServer::close);
     leases.close();
     made.ifPresent(LibvirtService::removeSocket);

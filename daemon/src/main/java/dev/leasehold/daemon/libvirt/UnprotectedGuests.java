@@ -2,7 +2,6 @@
 package dev.leasehold.daemon.libvirt;
 
 import dev.leasehold.cluster.fault.Problem;
-import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.daemon.events.ProblemRegistry;
@@ -70,18 +69,12 @@ public final class UnprotectedGuests {
 
   private Optional<Problem> problemOf(RunningGuest guest, List<LeaseSnapshot> held) {
     if (!guest.hasLeases(held) && !guest.withoutLocalDisks(local).hasLeases(held)) {
-      return Optional.of(
-          ProblemKind.GUEST_WITHOUT_LEASES.problem().with(Field.GUEST, guest.name()));
+      return Optional.of(ProblemKind.GUEST_WITHOUT_LEASES.ofGuest(guest.name()));
     }
     return guest.unidentified().stream()
         .filter(disk -> !local.declares(disk))
         .findFirst()
-        .map(
-            disk ->
-                ProblemKind.DISK_WITHOUT_LEASE
-                    .problem()
-                    .with(Field.GUEST, guest.name())
-                    .because(disk));
+        .map(disk -> ProblemKind.DISK_WITHOUT_LEASE.ofGuest(guest.name()).because(disk));
   }
 
   /** The problem of each guest that is not protected, by pid. */

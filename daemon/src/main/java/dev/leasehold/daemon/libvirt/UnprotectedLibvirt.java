@@ -6,8 +6,6 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
 import dev.leasehold.libvirt.check.LockSocket;
-import dev.leasehold.linux.Threads;
-import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Report;
 import java.time.Duration;
 import java.util.Optional;
@@ -18,13 +16,12 @@ import java.util.function.Supplier;
  * Watches whether libvirt on this host starts guests without leases, or cannot reach the daemon,
  * for the report, the events and the other hosts. The daemon never hears of such starts.
  */
-public final class UnprotectedLibvirt implements Service {
+public final class UnprotectedLibvirt extends Service {
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
 
   /** Asking systemd starts a process, so a healthy host asks only at every twelfth poll. */
   private static final int POLLS_PER_SOCKET_CHECK = 12;
 
-  private final DaemonContext context;
   private final LeaseholdConfig config;
   private final BooleanSupplier asksVirtlockd;
   private final Supplier<Optional<Problem>> findDenial;
@@ -34,7 +31,6 @@ public final class UnprotectedLibvirt implements Service {
   private volatile Optional<Problem> denial = Optional.empty();
   private volatile boolean isConfirmed;
   private volatile boolean usesSanlockPlugin;
-  private volatile boolean closed;
 
   /** Creates the watch on this host's libvirt. */
   public UnprotectedLibvirt(DaemonContext context, LeaseholdConfig config) {
@@ -46,29 +42,17 @@ public final class UnprotectedLibvirt implements Service {
       LeaseholdConfig config,
       BooleanSupplier asksVirtlockd,
       Supplier<Optional<Problem>> findDenial) {
-    this.context = context;
+    super(context, "lock manager check");
     this.config = config;
     this.asksVirtlockd = asksVirtlockd;
     this.findDenial = findDenial;
-  }
-
-  @Override
-  public String name() {
-    return "lock manager check";
   }
 
   /** A daemon that runs beside the host's daemon is not responsible for the host's libvirt. */
   @Override
   public void start() {
     if (context.environment().ownsState()) {
-      Threads.start("leasehold-lock-manager", this::watch);
-    }
-  }
-
-  private void watch() {
-    while (!closed) {
-      poll();
-      context.tasks().sleep(POLL_INTERVAL);
+      repeat("leasehold-lock-manager", POLL_INTERVAL, this::poll);
     }
   }
 
@@ -93,9 +77,7 @@ public final class UnprotectedLibvirt implements Service {
     return context.environment().ownsState()
         && (config.virtlockdSocket().isPresent()
             || context
-                .manager()
-                .lockspaces()
-                .find(Name.of(LeaseholdConfig.LOCKSPACE))
+                .store()
                 .filter(joined -> joined.spec().path().equals(config.lockspacePath()))
                 .isPresent());
   }
@@ -110,7 +92,7 @@ public final class UnprotectedLibvirt implements Service {
     if (polls++ % POLLS_PER_SOCKET_CHECK == 0 || isVirtlockds || denial.isPresent()) {
       isVirtlockds = asksVirtlockd.getAsBoolean();
       // The check connects to the socket, which would make systemd start the daemon behind it.
-      denial = isVirtlockds || closed ? Optional.empty() : findDenial.get();
+      denial = isVirtlockds || isClosed() ? Optional.empty() : findDenial.get();
     }
     Optional<Problem> found = problem();
     isConfirmed = wasFound && found.isPresent();
@@ -125,10 +107,5 @@ public final class UnprotectedLibvirt implements Service {
   /** Whether the last two polls have found the problem. Does not block. */
   boolean isConfirmed() {
     return isConfirmed;
-  }
-
-  @Override
-  public void close() {
-    closed = true;
   }
 }

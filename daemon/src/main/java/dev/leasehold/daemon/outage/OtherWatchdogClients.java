@@ -90,7 +90,7 @@ public final class OtherWatchdogClients {
             // One unguarded lockspace makes protects() false, although the watchdog may still be
             // armed for this daemon's other lockspaces.
             return context.watchdog().protects() || context.watchdog().armed() > 0
-                ? context.manager().lockspaces().all().stream().map(LockspaceView::spec).toList()
+                ? context.lockspaces().stream().map(LockspaceView::spec).toList()
                 : List.of();
           }
 

@@ -26,6 +26,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -34,29 +35,14 @@ import java.util.stream.Stream;
  * they are surviving one now (docs/guide/outages.md). It also reports split storage. It answers
  * from memory. Thread-safe.
  */
-public final class OutageReporter implements LeaseListener {
-  private final DaemonContext context;
-  private final LeaseholdConfig config;
-  private final Cluster cluster;
-  private final WitnessSocket socket;
-  private final OtherWatchdogClients watchdogClients;
-  private final StorageSpace space;
-
-  /** Creates the reporter of a daemon's cluster, without starting it. */
-  public OutageReporter(
-      DaemonContext context,
-      LeaseholdConfig config,
-      Cluster cluster,
-      WitnessSocket socket,
-      OtherWatchdogClients watchdogClients,
-      StorageSpace space) {
-    this.context = context;
-    this.config = config;
-    this.cluster = cluster;
-    this.socket = socket;
-    this.space = space;
-    this.watchdogClients = watchdogClients;
-  }
+public record OutageReporter(
+    DaemonContext context,
+    LeaseholdConfig config,
+    Cluster cluster,
+    WitnessSocket socket,
+    OtherWatchdogClients watchdogClients,
+    StorageSpace space)
+    implements LeaseListener {
 
   /**
    * Starts listening to the engine, so that the beginning of each outage is recorded as an event.
@@ -69,10 +55,7 @@ public final class OutageReporter implements LeaseListener {
   @Override
   public void survivesOutage(Name lockspace) {
     standingIn(lockspace)
-        .map(
-            standing ->
-                withEarliestStop(
-                    space.full(standing).orElseGet(() -> inProgress(standing)), standing))
+        .map(it -> withEarliestStop(space.full(it).orElseGet(() -> inProgress(it)), it))
         .ifPresent(context.problems()::begin);
   }
 
@@ -85,17 +68,14 @@ public final class OutageReporter implements LeaseListener {
 
   /** Whether a problem of the storage may last although {@link #report} does not find it. */
   public boolean mayPersist(Problem problem) {
+    Duration tolerance = config.outages().tolerance();
     return switch (problem.kind()) {
       case STORAGE_FULL -> space.wasFullLately();
       case STORAGE_NEARLY_FULL -> space.wasFullLately() || !space.hasPlenty();
       case OUTAGE_NOT_SURVIVED ->
-          cluster
-              .outage()
-              .filter(
-                  it ->
-                      isProtectedAgain(
-                          problem, it, config.outages().tolerance(), watchdogClients.areKnown()))
-              .isEmpty();
+          cluster.outage().stream()
+              .noneMatch(
+                  it -> isProtectedAgain(problem, it, tolerance, watchdogClients.areKnown()));
       default -> false;
     };
   }
@@ -122,8 +102,7 @@ public final class OutageReporter implements LeaseListener {
         .map(
             peer ->
                 ProblemKind.STORAGE_SPLIT
-                    .problem()
-                    .with(Field.STORE, standing.store().path())
+                    .ofStore(standing.store().path())
                     .with(Field.HOST, standing.nameOf(peer.hostId()))
                     .with(Field.REACHABLE, peer.answers()));
   }
@@ -159,18 +138,14 @@ public final class OutageReporter implements LeaseListener {
    * site need not open the port, and may have hosts with sanlock.
    */
   private Optional<Problem> lostProtection(OutageStanding standing) {
-    Problem problem =
-        ProblemKind.OUTAGE_NOT_SURVIVED.problem().with(Field.STORE, standing.store().path());
+    Problem problem = ProblemKind.OUTAGE_NOT_SURVIVED.ofStore(standing.store().path());
     String stopped =
         String.join(", ", standing.namesOf(it -> it.reach() == Reachability.STOPPED_ANSWERING));
-    return obstacle(standing)
-        .filter(_ -> isFault(standing))
-        .map(problem::because)
-        .or(
-            () ->
-                Optional.of(stopped)
-                    .filter(hosts -> !hosts.isEmpty())
-                    .map(hosts -> problem.with(Field.HOST, hosts).because(noAnswerFrom(hosts))));
+    Optional<String> obstacle = obstacle(standing).filter(_ -> isFault(standing));
+    if (obstacle.isPresent() || stopped.isEmpty()) {
+      return obstacle.map(problem::because);
+    }
+    return Optional.of(problem.with(Field.HOST, stopped).because(noAnswerFrom(stopped)));
   }
 
   /**
@@ -227,12 +202,7 @@ public final class OutageReporter implements LeaseListener {
     if (watchdogClients.obstacleTo(standing.store().lockspacePath()).isPresent()) {
       return outage;
     }
-    Instant earliest =
-        context
-            .clock()
-            .wallTime()
-            .plus(standing.view().remaining())
-            .truncatedTo(ChronoUnit.SECONDS);
+    Instant earliest = context.events().timeAfter(standing.view().remaining());
     return outage.with(
         Field.EARLIEST, outage.time(Field.UNTIL).filter(earliest::isAfter).orElse(earliest));
   }
@@ -240,8 +210,7 @@ public final class OutageReporter implements LeaseListener {
   private Problem inProgress(OutageStanding standing) {
     Instant now = context.clock().wallTime();
     return ProblemKind.STORAGE_OUTAGE
-        .problem()
-        .with(Field.STORE, standing.store().path())
+        .ofStore(standing.store().path())
         .with(Field.SINCE, now.minus(standing.view().unrenewed()).truncatedTo(ChronoUnit.SECONDS))
         .with(Field.UNTIL, now.plus(standing.view().untilLimit()).truncatedTo(ChronoUnit.SECONDS))
         .because(OutageText.reason(outageOf(standing)));
@@ -250,29 +219,21 @@ public final class OutageReporter implements LeaseListener {
   private Report.Outage outageOf(OutageStanding standing) {
     OutageView view = standing.view();
     Duration usual = config.timing().renewalFail();
+    Duration longTime = view.terms().map(it -> Duration.ofSeconds(it.longTime())).orElse(usual);
+    Duration shortTime = view.terms().map(it -> Duration.ofSeconds(it.shortTime())).orElse(usual);
+    int fireTimeout = context.manager().config().get(EngineConfig.Setting.WATCHDOG_FIRE_TIMEOUT);
     return new Report.Outage(
         standing.store().path(),
         view.hasLeaseholdFormat(),
         obstacle(standing),
-        view.terms()
-            .map(it -> Duration.ofSeconds(it.longTime()).minus(usual))
-            .orElse(Duration.ZERO),
-        view.terms().map(it -> Duration.ofSeconds(it.shortTime())).orElse(usual),
+        longTime.minus(usual),
+        shortTime,
         view.witnesses().stream()
             .map(it -> new Report.Outage.WitnessStatus(standing.nameOf(it.hostId()), it.promises()))
             .toList(),
         standing.announced().map(AnnouncedOutage::until),
         note(standing),
-        view.terms()
-            .filter(it -> it.shortTime() != usual.toSeconds())
-            .map(
-                it ->
-                    Duration.ofSeconds(it.shortTime())
-                        .plusSeconds(
-                            context
-                                .manager()
-                                .config()
-                                .get(EngineConfig.Setting.WATCHDOG_FIRE_TIMEOUT))));
+        Optional.of(shortTime.plusSeconds(fireTimeout)).filter(_ -> !shortTime.equals(usual)));
   }
 
   /** Why the guests would not survive an outage, and what to do. */
@@ -303,17 +264,9 @@ public final class OutageReporter implements LeaseListener {
   }
 
   private String withoutPromise(OutageStanding standing) {
-    List<OutageView.WitnessView> witnesses = standing.view().witnesses();
-    String unresponsive =
-        names(
-            standing,
-            witnesses.stream()
-                .filter(it -> it.answer().isEmpty())
-                .map(OutageView.WitnessView::hostId));
+    String unresponsive = witnessNames(standing, it -> it.answer().isEmpty());
     if (unresponsive.isEmpty()) {
-      return names(
-              standing,
-              witnesses.stream().filter(it -> !it.promises()).map(OutageView.WitnessView::hostId))
+      return witnessNames(standing, it -> !it.promises())
           + " can reach the storage and wants the disks of this host; check this host's path to the"
           + " storage";
     }
@@ -332,5 +285,11 @@ public final class OutageReporter implements LeaseListener {
 
   private static String names(OutageStanding standing, Stream<Long> hostIds) {
     return hostIds.map(standing::nameOf).collect(Collectors.joining(", "));
+  }
+
+  private static String witnessNames(
+      OutageStanding standing, Predicate<OutageView.WitnessView> which) {
+    return names(
+        standing, standing.view().witnesses().stream().filter(which).map(it -> it.hostId()));
   }
 }

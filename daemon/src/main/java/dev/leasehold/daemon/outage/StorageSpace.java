@@ -3,7 +3,6 @@ package dev.leasehold.daemon.outage;
 
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.OutageStanding;
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
@@ -22,7 +21,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 
@@ -33,7 +31,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * storage.
  */
 public final class StorageSpace implements LeaseListener {
-  private static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
 
   /**
    * Storage is nearly full if less than this share of it is free, and less than {@link
@@ -83,21 +80,16 @@ public final class StorageSpace implements LeaseListener {
   /** Returns the alarm of a store whose leases are valid, but whose last renewal found no space. */
   Optional<Problem> full(OutageStanding standing) {
     OutageView view = standing.view();
-    Instant now = context.clock().wallTime();
-    Duration left = view.survivesOutage() ? view.untilLimit() : view.remaining();
+    Instant until =
+        context.events().timeAfter(view.survivesOutage() ? view.untilLimit() : view.remaining());
     return context
-        .manager()
-        .lockspaces()
-        .find(LOCKSPACE)
+        .store()
         .filter(lockspace -> !lockspace.dead())
         .flatMap(LockspaceView::lastResult)
         .filter(StorageSpace::lacksSpace)
         .map(
             _ ->
-                ProblemKind.STORAGE_FULL
-                    .problem()
-                    .with(Field.STORE, standing.store().path())
-                    .with(Field.UNTIL, now.plus(left).truncatedTo(ChronoUnit.SECONDS)));
+                ProblemKind.STORAGE_FULL.ofStore(standing.store().path()).with(Field.UNTIL, until));
   }
 
   /**
@@ -127,7 +119,7 @@ public final class StorageSpace implements LeaseListener {
 
   @Override
   public void renewed(Name lockspace, long timestamp) {
-    if (lockspace.sameName(LOCKSPACE)) {
+    if (lockspace.sameName(DaemonContext.STORE)) {
       hasRenewedSincePoll.set(true);
     }
   }
@@ -168,8 +160,7 @@ public final class StorageSpace implements LeaseListener {
     }
     return Optional.of(
         ProblemKind.STORAGE_NEARLY_FULL
-            .problem()
-            .with(Field.STORE, device)
+            .ofStore(device)
             .because(room.part() + " is nearly full, and each failover needs room for a new record")
             .with(Field.REMEDY, room.remedy()));
   }
@@ -184,8 +175,7 @@ public final class StorageSpace implements LeaseListener {
         warning =
             Optional.of(
                 ProblemKind.STORAGE_NEARLY_FULL
-                    .problem()
-                    .with(Field.STORE, store)
+                    .ofStore(store)
                     .because((free >> 20) + " MiB are free"));
       } else {
         warning = Optional.empty();

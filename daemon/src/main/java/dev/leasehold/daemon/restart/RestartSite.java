@@ -67,10 +67,6 @@ final class RestartSite implements SelfRestart.RestartPort {
         .findFirst();
   }
 
-  private List<LockspaceView> lockspaces() {
-    return context.manager().lockspaces().all();
-  }
-
   @Override
   public long nanos() {
     return context.clock().bootNanos();
@@ -162,7 +158,7 @@ final class RestartSite implements SelfRestart.RestartPort {
   }
 
   private Optional<String> runningCommand() {
-    return context.manager().leases().snapshot().holders().stream()
+    return context.resources().holders().stream()
         .filter(HolderSnapshot::commandActive)
         .map(holder -> "process " + holder.process().pid() + " is acquiring or releasing a lease")
         .findFirst();
@@ -180,7 +176,7 @@ final class RestartSite implements SelfRestart.RestartPort {
 
   @Override
   public boolean hasTimeToRestart() {
-    return lockspaces().stream().allMatch(GracefulShutdown::hasTimeToRestart);
+    return context.lockspaces().stream().allMatch(GracefulShutdown::hasTimeToRestart);
   }
 
   // ---- the watchdog's timeout ----
@@ -226,7 +222,8 @@ final class RestartSite implements SelfRestart.RestartPort {
    * as lvmlockd.
    */
   private boolean doAllHostsReadRecords() {
-    return lockspaces().stream().allMatch(it -> StoreAddress.isStore(it.spec().name().toString()))
+    return context.lockspaces().stream()
+            .allMatch(it -> StoreAddress.isStore(it.spec().name().toString()))
         && cluster().filter(Cluster::doAllHostsPublish).isPresent();
   }
 

@@ -3,7 +3,6 @@ package dev.leasehold.daemon.sanlock;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.daemon.config.DaemonOption;
-import dev.leasehold.daemon.libvirt.LibvirtService;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
 import dev.leasehold.daemon.status.ReportServer;
@@ -38,7 +37,7 @@ import java.util.OptionalInt;
  * The sanlock socket of a daemon (docs/spec/wire.md 1.1), and the report sockets beside it. If
  * systemd listens at the sanlock socket, the service uses systemd's descriptor.
  */
-public final class SanlockService implements Service {
+public final class SanlockService extends Service {
   private static final String SOCKET = "sanlock.sock";
 
   /** The name under which systemd hands this service's socket over. */
@@ -51,7 +50,6 @@ public final class SanlockService implements Service {
    */
   private static final int BACKLOG = 128;
 
-  private final DaemonContext context;
   private final PluginGuests guests;
   private volatile Optional<SanlockServer> server = Optional.empty();
   private volatile Optional<ReportServer> reportServer = Optional.empty();
@@ -66,19 +64,11 @@ public final class SanlockService implements Service {
    *     empty in a daemon without a lease store
    */
   public SanlockService(DaemonContext context, Optional<StatusProvider> status) {
+    super(context, "sanlock");
     this.status = status;
-    this.context = context;
     this.guests =
         new PluginGuests(
-            context.manager(),
-            LibvirtService.world(context),
-            ConfigFiles.QEMU_SANLOCK,
-            context.log()::log);
-  }
-
-  @Override
-  public String name() {
-    return "sanlock";
+            context.manager(), context.world(), ConfigFiles.QEMU_SANLOCK, context.log()::log);
   }
 
   @Override
@@ -111,7 +101,7 @@ public final class SanlockService implements Service {
 
   /** Resumes the registered clients of the previous daemon. */
   private void resume(SanlockServer made) {
-    List<HolderSnapshot> holders = context.manager().leases().snapshot().holders();
+    List<HolderSnapshot> holders = context.resources().holders();
     Map<HolderId, StreamConnection> connections = context.kept().takeClients(holders);
     for (HolderSnapshot holder : holders) {
       Optional<StreamConnection> connection = Optional.ofNullable(connections.get(holder.id()));
@@ -161,6 +151,7 @@ public final class SanlockService implements Service {
 
   @Override
   public void close() {
+    super.close();
     server.ifPresent(SanlockServer::close);
     reportServer.ifPresent(ReportServer::close);
     statusServer.ifPresent(ReportServer::close);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.service;
 
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.events.EventLog;
@@ -10,15 +11,22 @@ import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.daemon.systemd.KeptSockets;
 import dev.leasehold.daemon.watchdog.HostWatchdog;
 import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.socket.RebindingListener;
 import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.linux.socket.UnixSockets;
+import dev.leasehold.ondisk.LockspaceIdentity;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Report;
 import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -51,9 +59,32 @@ public record DaemonContext(
     Supplier<Report> report,
     Runnable end) {
 
+  /** The name of the lease store's lockspace. */
+  public static final Name STORE = Name.of(LeaseholdConfig.LOCKSPACE);
+
   /** Returns the engine. */
   public LeaseManager manager() {
     return recovery.manager();
+  }
+
+  /** Returns the lockspace of the lease store, unless this host has not joined it. */
+  public Optional<LockspaceView> store() {
+    return manager().lockspaces().find(STORE);
+  }
+
+  /** Returns the identity of the lease store; empty unless it is joined and has one. */
+  public Optional<UUID> storeId() {
+    return store().flatMap(LockspaceView::identity).map(LockspaceIdentity::id);
+  }
+
+  /** Returns all lockspaces of the engine. */
+  public List<LockspaceView> lockspaces() {
+    return manager().lockspaces().all();
+  }
+
+  /** Returns the engine's leases and holders. */
+  public ResourceSnapshot resources() {
+    return manager().leases().snapshot();
   }
 
   /** Returns the tracker that records the beginning and the end of each problem. */
@@ -87,6 +118,19 @@ public record DaemonContext(
   /** Returns the port that starts and awaits the daemon's background tasks. */
   public Tasks tasks() {
     return ports.tasks();
+  }
+
+  /**
+   * Returns the time until the next multiple of an interval. Threads that wait for that time wake
+   * the daemon only once between them.
+   */
+  public Duration untilNextTick(Duration interval) {
+    return interval.minusNanos(Math.floorMod(clock().bootNanos(), interval.toNanos()));
+  }
+
+  /** Returns the ports and the directory that the leases and the starts of guests need. */
+  public DiskLeases.World world() {
+    return new DiskLeases.World(tasks(), ports.processes(), clock(), DiskLeases.World.GUESTS);
   }
 
   /** Creates a listener that binds its socket again if the socket's file is removed. */

@@ -40,7 +40,7 @@ public final class OpenServices implements AutoCloseable {
     boolean mustRenew =
         context.watchdog().armed() > 0
             || !context.recovery().isDecided()
-            || !context.manager().leases().snapshot().holdersOf(_ -> true).isEmpty();
+            || !context.resources().holdersOf(_ -> true).isEmpty();
     return factory -> {
       Service made = factory.get();
       try {

@@ -149,7 +149,7 @@ public final class GracefulShutdown {
     directory.allowTakeover().ifPresent(context.log()::warn);
     while (true) {
       boolean knowsHolders = context.recovery().isDecided();
-      ResourceSnapshot resources = context.manager().leases().snapshot();
+      ResourceSnapshot resources = context.resources();
       Optional<String> users = users();
       if (users.isEmpty()) {
         Tasks.Task leaving = context.tasks().start("leave", this::leaveUnused);
@@ -224,8 +224,7 @@ public final class GracefulShutdown {
   /** Leaves the lockspaces that nobody uses. */
   private void leaveUnused() {
     retireServices.run();
-    Stream<LockspaceView> idle =
-        context.manager().lockspaces().all().stream().filter(space -> !space.used());
+    Stream<LockspaceView> idle = context.lockspaces().stream().filter(space -> !space.used());
     context.tasks().runAll("leave", idle.<Runnable>map(space -> () -> leave(space)).toList());
   }
 
@@ -294,9 +293,7 @@ public final class GracefulShutdown {
                 && !space.dead()
                 && space.lastResult().isEmpty()
                 && !hasTimeToRestart(space);
-    for (int i = 0;
-        i < RESTART_POLLS && context.manager().lockspaces().all().stream().anyMatch(isShort);
-        i++) {
+    for (int i = 0; i < RESTART_POLLS && context.lockspaces().stream().anyMatch(isShort); i++) {
       context.tasks().sleep(POLL_INTERVAL);
     }
   }
@@ -309,7 +306,7 @@ public final class GracefulShutdown {
    */
   private boolean mustOutlastOutage() {
     long now = context.clock().monotonicSeconds();
-    return context.manager().lockspaces().all().stream()
+    return context.lockspaces().stream()
         .filter(space -> space.validUntil().isPresent() && !space.dead())
         .anyMatch(
             space ->
@@ -350,7 +347,7 @@ public final class GracefulShutdown {
    * guests that have leases in it.
    */
   private boolean isMissing() {
-    return context.manager().lockspaces().all().stream().anyMatch(LockspaceView::missing);
+    return context.lockspaces().stream().anyMatch(LockspaceView::missing);
   }
 
   private String waitsFor(String users) {
@@ -364,8 +361,7 @@ public final class GracefulShutdown {
 
   /** Names the holders that have leases, or that have lost theirs and have not ended. */
   private Optional<String> users() {
-    HolderNames holders =
-        HolderNames.of(context.manager().leases().snapshot().holdersOf(_ -> true));
+    HolderNames holders = HolderNames.of(context.resources().holdersOf(_ -> true));
     if (!holders.isEmpty()) {
       return Optional.of(holders.describe());
     }
@@ -378,7 +374,7 @@ public final class GracefulShutdown {
    * Names the lockspaces that could not be left, because they are marked as used or have leases.
    */
   private Optional<String> used() {
-    return context.manager().lockspaces().all().stream()
+    return context.lockspaces().stream()
         .filter(space -> space.state() == LockspaceState.JOINED)
         .map(space -> "lockspace " + space.spec().name())
         .reduce((some, next) -> some + ", " + next);

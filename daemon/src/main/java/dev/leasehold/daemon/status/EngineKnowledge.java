@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.status;
 
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.holder.HolderId;
@@ -17,7 +17,6 @@ import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.HolderNote;
-import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.LossReport;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonReport;
@@ -123,8 +122,7 @@ final class EngineKnowledge implements HostKnowledge {
     return daemon.manager().leases().snapshot().leases().stream()
         .filter(lease -> lease.granted() && lease.mode() == HoldMode.EXCLUSIVE)
         .filter(lease -> lease.diskPath().isPresent())
-        .filter(
-            lease -> lease.where().id().lockspace().sameName(Name.of(LeaseholdConfig.LOCKSPACE)))
+        .filter(lease -> lease.where().id().lockspace().sameName(DaemonContext.STORE))
         .map(lease -> lease.where().id().resource().toString())
         .collect(Collectors.toSet());
   }

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.status;
 
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.daemon.files.DaemonEvent;
+import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.ha.placement.HostLoad;
 import dev.leasehold.linux.Account;
-import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.GuestSource;
 import dev.leasehold.report.status.HostStatus;
@@ -96,7 +95,7 @@ public final class StatusProvider {
     return daemon
         .manager()
         .outages()
-        .view(Name.of(LeaseholdConfig.LOCKSPACE))
+        .view(DaemonContext.STORE)
         .filter(view -> !view.isOverdue())
         .isPresent();
   }

@@ -20,6 +20,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
+import org.junit.jupiter.api.Test;
 
 /**
  * The watchdog of a daemon (docs/decisions/0103-the-guard-owns-the-watchdog.md). The engine sets
@@ -28,6 +29,11 @@ import java.util.function.Predicate;
  * is protected. A new daemon and a new guard need no other step than such a round. Thread-safe.
  */
 public final class HostWatchdog implements Watchdog {
+  /** Says what follows if a host has no watchdog. */
+  public static final String NO_RESET =
+      "this host is not reset when it loses its leases and their holders cannot be killed; then two"
+          + " hosts may write to one disk";
+
   /**
    * The longest time between two rounds, and so the time in which the death of the guard is
    * noticed.
@@ -364,12 +370,7 @@ public final class HostWatchdog implements Watchdog {
         protects(),
         outcome
             .gap()
-            .map(
-                why ->
-                    "NO WATCHDOG: "
-                        + why
-                        + ", so this host is not reset when it loses its leases and their holders"
-                        + " cannot be killed; then two hosts may write to one disk")
+            .map(why -> "NO WATCHDOG: " + why + ", so " + NO_RESET)
             .orElseGet(() -> "this host has a watchdog: " + description()));
   }
 

@@ -3,7 +3,6 @@ package dev.leasehold.daemon.journal;
 
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.files.JournalFile;
-import dev.leasehold.daemon.files.JournalStore;
 import dev.leasehold.daemon.guard.DeviceState;
 import dev.leasehold.daemon.guard.GuardLink;
 import dev.leasehold.daemon.guard.GuardState;
@@ -51,7 +50,7 @@ public final class TestRecovery {
       throws IOException {
     Path run = journal.getParent();
     return new DaemonRecovery(
-        JournalStore.at(journal),
+        new JournalFile(journal),
         new WatchdogPorts(
             guard,
             new IdleWdmd(),

@@ -5,7 +5,7 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
-import dev.leasehold.console.HolderNames;
+import dev.leasehold.report.GuestText;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.Report.Guest.State;
@@ -37,12 +37,6 @@ public record HostAbsence(String host, List<Problem> problems, List<Guest> guest
 
   private List<Guest> select(Predicate<Guest> which) {
     return guests.stream().filter(it -> it.host().equals(host) && which.test(it)).toList();
-  }
-
-  private static HolderNames names(List<Guest> guests) {
-    HolderNames names = new HolderNames();
-    guests.forEach(it -> names.addGuest(it.name()));
-    return names;
   }
 
   private static boolean waits(Guest guest) {
@@ -98,22 +92,22 @@ public record HostAbsence(String host, List<Problem> problems, List<Guest> guest
       String where =
           find(ProblemKind.FAILOVER_COMING).map(it -> it.get(Field.DESTINATION)).orElse("");
       clauses.add(
-          names(coming).describe()
+          GuestText.names(coming).describe()
               + " will restart"
               + (where.isEmpty() ? "" : " on " + where)
               + " at "
               + ClockTime.of(at, at));
     }
     if (!starting.isEmpty()) {
-      clauses.add(names(starting).describe("is", "are") + " being restarted");
+      clauses.add(GuestText.names(starting).describe("is", "are") + " being restarted");
     }
     if (!unfenced().isEmpty()) {
       clauses.add(
-          names(unfenced()).describe("stays", "stay")
+          GuestText.names(unfenced()).describe("stays", "stay")
               + "  down until its power is confirmed to be off");
     }
     if (!stayingDown().isEmpty()) {
-      clauses.add(names(stayingDown()).describe() + " will not restart automatically");
+      clauses.add(GuestText.names(stayingDown()).describe() + " will not restart automatically");
     }
     return ProblemText.oneLine(
         state() + (clauses.isEmpty() ? "" : "; ") + String.join("; ", clauses));

@@ -4,7 +4,6 @@ package dev.leasehold.report.status;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.fault.Problem;
-import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
@@ -199,12 +198,12 @@ public final class HostStatus {
     String path = store.address().path();
     if (store.fault().isPresent() && !isFaultExplained()) {
       String cause = store.fault().get().failure().firstLine();
-      return List.of(ProblemKind.STORE_UNREADABLE.problem().with(Field.STORE, path).because(cause));
+      return List.of(ProblemKind.STORE_UNREADABLE.ofStore(path).because(cause));
     }
     List<Problem> found = new ArrayList<>(store.ofGoneHosts(this::isOwn, recorded, now));
     found.addAll(HostStanding.stopped(missing(recorded::hasHa), host.outcomes(), now));
     if (store.fault().isEmpty() && !scan.isComplete() && mayGuestsBeDown()) {
-      found.add(ProblemKind.LEASES_UNREAD.problem().with(Field.STORE, path));
+      found.add(ProblemKind.LEASES_UNREAD.ofStore(path));
     }
     return found;
   }

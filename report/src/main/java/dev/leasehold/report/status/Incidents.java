@@ -37,7 +37,7 @@ public final class Incidents {
   private static final int SHORTEST_CUT_NAME = 24;
 
   /** The problems of this host's delta lease. An earlier kind explains the later ones. */
-  private static final List<ProblemKind> OF_STORAGE =
+  public static final List<ProblemKind> OF_STORAGE =
       List.of(
           ProblemKind.HOST_ID_CONFLICT,
           ProblemKind.STORAGE_FULL,

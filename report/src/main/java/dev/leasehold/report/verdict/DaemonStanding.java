@@ -138,7 +138,7 @@ public record DaemonStanding(
         .here()
         .filter(space -> space.health() == Health.OUTAGE && !isOutageReported())
         .map(space -> "no renewal has succeeded for " + space.unrenewed().toSeconds() + " s")
-        .map(ProblemKind.STORAGE_OUTAGE.problem().with(Field.STORE, disks.store())::because)
+        .map(ProblemKind.STORAGE_OUTAGE.ofStore(disks.store())::because)
         .ifPresent(found::add);
     List<Problem> lasting =
         reported.stream()

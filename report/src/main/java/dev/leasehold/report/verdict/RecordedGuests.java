@@ -7,6 +7,7 @@ import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.report.GuestText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.Report.Guest.State;
@@ -140,10 +141,7 @@ public record RecordedGuests(Optional<Report> report) {
   }
 
   private static HolderNames names(List<Guest> guests, State... states) {
-    HolderNames names = new HolderNames();
-    guests.stream()
-        .filter(guest -> List.of(states).contains(guest.state()))
-        .forEach(guest -> names.addGuest(guest.name()));
-    return names;
+    return GuestText.names(
+        guests.stream().filter(it -> List.of(states).contains(it.state())).toList());
   }
 }

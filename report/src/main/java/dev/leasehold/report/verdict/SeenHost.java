@@ -456,8 +456,7 @@ public record SeenHost(
 
   /** Returns a problem of this host's guests, which is critical once its leases are lost. */
   Problem problem(ProblemKind kind, String cause) {
-    return kind.problem()
-        .with(Field.HOST, name())
+    return kind.ofHost(name())
         .because(cause)
         .withSeverity(age.isLost() ? Severity.CRITICAL : Severity.WARNING);
   }
