@@ -22,14 +22,13 @@ public final class OutageText {
       return "stops the guests after %s s: %s"
           .formatted(outage.failoverTime().toSeconds(), Printable.line(outage.obstacle().get()));
     }
+    String failover =
+        outage
+            .leasesFreeAfter()
+            .map(it -> ", so a failover takes " + it.toSeconds() + " s")
+            .orElse("");
     String unpromised =
-        "; without a promise for "
-            + outage.failoverTime().toSeconds()
-            + " s"
-            + outage
-                .leasesFreeAfter()
-                .map(it -> ", so a failover takes " + it.toSeconds() + " s")
-                .orElse("");
+        "; without a promise for " + outage.failoverTime().toSeconds() + " s" + failover;
     return "is survived for %s, because %s%s"
         .formatted(
             length(outage.tolerance()),

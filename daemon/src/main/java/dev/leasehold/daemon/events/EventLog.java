@@ -166,11 +166,6 @@ public final class EventLog implements LeaseListener {
     manager.addListener(this);
   }
 
-  /** Records an event that has no fields besides its message. */
-  public void add(EventName name, Name lockspace, String message) {
-    add(name, lockspace, Map.of(), message);
-  }
-
   /** Records an event that has happened now. */
   public void add(EventName name, Name lockspace, Map<String, Object> facts, String message) {
     Map<String, Object> all = new LinkedHashMap<>(facts);
@@ -389,8 +384,7 @@ public final class EventLog implements LeaseListener {
     return engine
         .map(manager -> HolderNames.of(manager.leases().snapshot().holdersIn(lockspace)))
         .filter(holders -> !holders.isEmpty())
-        .map(
-            holders -> holders.describe() + (holders.isSingular() ? " is stopped" : " are stopped"))
+        .map(holders -> holders.describe("is stopped", "are stopped"))
         .orElse("they are lost");
   }
 
@@ -407,6 +401,7 @@ public final class EventLog implements LeaseListener {
           add(
               EventName.LOCKSPACE_LEFT,
               lockspace,
+              Map.of(),
               "this host leaves lockspace " + lockspace + ": " + message);
     }
   }

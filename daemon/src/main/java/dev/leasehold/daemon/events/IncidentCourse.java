@@ -5,11 +5,13 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.daemon.events.GuestOutages.Outage;
 import dev.leasehold.ha.record.PublishedAlarms.Message;
+import dev.leasehold.lease.Clock;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.status.Incident;
 import dev.leasehold.report.status.Incidents;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -75,11 +77,11 @@ final class IncidentCourse {
 
   private final Map<String, Outage> outages = new TreeMap<>();
 
-  IncidentCourse(String id, Instant since, Instant now, long nanos) {
+  IncidentCourse(String id, Instant since, Clock clock) {
     this.id = id;
-    this.since = since;
-    this.foundAt = now;
-    this.confirmedAt = nanos;
+    this.since = since.truncatedTo(ChronoUnit.SECONDS);
+    this.foundAt = clock.wallTime();
+    this.confirmedAt = clock.bootNanos();
   }
 
   int toldStep() {

@@ -100,6 +100,7 @@ public final class IncidentTracker {
   private final Queue<String> hostsOfRestarts = new ConcurrentLinkedQueue<>();
   private final Queue<DaemonEvent> deliveries = new ConcurrentLinkedQueue<>();
   private volatile Optional<Report> report = Optional.empty();
+  private volatile Incidents ofReport = new Incidents(List.of(), report);
   private volatile Optional<Peers> peers = Optional.empty();
   private volatile Set<String> toldIds = Set.of();
   private volatile PublishedAlarms published = PublishedAlarms.NONE;
@@ -153,6 +154,11 @@ public final class IncidentTracker {
             event.isEnd() ? event.message() : ""));
   }
 
+  /** Sets the name that incidents have for this host until the first report gives it. */
+  public void nameHost(String name) {
+    setReport(new Report.Builder(name).build());
+  }
+
   /** Takes what the other hosts have published. */
   public void setPeers(Peers others) {
     peers = Optional.of(others);
@@ -172,8 +178,7 @@ public final class IncidentTracker {
 
   /** Returns the id of the incident to which a problem belongs now. */
   String idOf(Problem problem) {
-    Optional<Report> known = report;
-    return Incidents.idOf(problem, known.map(Report::problems).orElse(List.of()), known);
+    return ofReport.idOf(problem);
   }
 
   /** Returns the incident whose messages tell of an event, which then needs no message itself. */
@@ -212,8 +217,13 @@ public final class IncidentTracker {
 
   /** Takes the report of a poll, after {@link ProblemTracker#update}, and records what is due. */
   public void update(Report polled) {
-    report = Optional.of(polled);
+    setReport(polled);
     update();
+  }
+
+  private void setReport(Report latest) {
+    report = Optional.of(latest);
+    ofReport = new Incidents(latest.problems(), report);
   }
 
   /**
@@ -263,21 +273,15 @@ public final class IncidentTracker {
   }
 
   private IncidentCourse courseOf(String id, Instant since) {
-    return courses.computeIfAbsent(
-        id,
-        _ ->
-            new IncidentCourse(
-                id, since.truncatedTo(ChronoUnit.SECONDS), clock.wallTime(), clock.bootNanos()));
+    return courses.computeIfAbsent(id, _ -> new IncidentCourse(id, since, clock));
   }
 
   /** Only the host that has found a problem on itself can find that the problem has ended. */
   private boolean isFinderAway(IncidentCourse course) {
-    return course
-        .cause
-        .reporter()
-        .filter(
-            host -> peers.isEmpty() || peers().named(host).filter(Peers.Peer::isGone).isPresent())
-        .isPresent();
+    Optional<String> finder = course.cause.reporter();
+    return finder.isPresent()
+        && (peers.isEmpty()
+            || finder.flatMap(peers()::named).filter(Peers.Peer::isGone).isPresent());
   }
 
   private void follow(Incident incident, Map<String, Announced> announced) {
@@ -318,23 +322,16 @@ public final class IncidentTracker {
     }
     boolean isSettled = absence.isPresent() && step == SETTLED;
     String summary = isSettled ? course.withGuests(absence.get().state()) : incident.summary();
+    String action =
+        incident.action().map("What to do: "::concat).orElse("Nothing needs to be done at present");
     String text =
         Optional.ofNullable(announced.get(causeKey))
             .flatMap(Announced::message)
             .filter(_ -> absence.isEmpty() && incident.problems().size() == 1)
-            .orElse(
-                summary
-                    + incident
-                        .action()
-                        .map(". What to do: "::concat)
-                        .orElse(". Nothing needs to be done at present"));
+            .orElse(summary + ". " + action);
     boolean isAlarming = absence.isPresent() ? incident.level().isAlarming() : step >= ALARM;
-    send(
-        course,
-        step,
-        isSettled ? "settled" : course.last.isEmpty() ? "begun" : "worse",
-        isAlarming,
-        text);
+    String stage = isSettled ? "settled" : course.last.isEmpty() ? "begun" : "worse";
+    send(course, step, stage, isAlarming, text);
   }
 
   private boolean isAftermath(Problem problem) {
@@ -383,11 +380,8 @@ public final class IncidentTracker {
     String at = " at " + ClockTime.of(course.since, clock.wallTime());
     Optional<String> host = Incidents.hostOf(course.id);
     boolean isBack =
-        host.filter(
-                it ->
-                    it.equals(peers().ownName())
-                        || peers().named(it).filter(peer -> !peer.isGone()).isPresent())
-            .isPresent();
+        host.equals(Optional.of(peers().ownName()))
+            || host.flatMap(peers()::named).filter(peer -> !peer.isGone()).isPresent();
     if (isBack) {
       return host.get() + " is back from its failure" + at;
     }
@@ -420,11 +414,8 @@ public final class IncidentTracker {
     if (!isCovered && !hasPassed(waitOf(course, step), course.pendingSince)) {
       return;
     }
-    Instant at =
-        clock
-            .wallTime()
-            .minusNanos(clock.bootNanos() - course.pendingSince)
-            .truncatedTo(ChronoUnit.SECONDS);
+    long waited = clock.bootNanos() - course.pendingSince;
+    Instant at = clock.wallTime().minusNanos(waited).truncatedTo(ChronoUnit.SECONDS);
     Message message =
         new Message(course.id, step, course.since, at, isCovered, step == Message.OVER ? text : "");
     Problem cause = course.toldCause.filter(_ -> message.isEnd()).orElse(course.cause);
@@ -585,38 +576,33 @@ public final class IncidentTracker {
     List<Message> accounts = new ArrayList<>(all);
     // When one host loses its storage, the other hosts record that fault as the absence of that
     // host. Only their account is shown, so that the fault is listed once.
-    byHost.forEach(
-        (host, messages) ->
-            messages.stream()
-                .filter(it -> it.id().equals(Incidents.STORAGE))
-                .filter(
-                    it ->
-                        all.stream()
-                            .anyMatch(
-                                other ->
-                                    other.id().equals(Incidents.ofHost(host))
-                                        && overlap(it, other)))
-                .forEach(accounts::remove));
+    for (Map.Entry<String, List<Message>> host : byHost.entrySet()) {
+      String absence = Incidents.ofHost(host.getKey());
+      host.getValue().stream()
+          .filter(it -> it.id().equals(Incidents.STORAGE) && isToldBy(all, absence, it))
+          .forEach(accounts::remove);
+    }
     accounts.sort(
         Comparator.comparingInt((Message it) -> -it.summary().length())
             .thenComparing(Message::summary)
             .thenComparing(Message::at));
     List<Message> shown = new ArrayList<>();
     for (Message account : accounts) {
-      if (shown.stream().noneMatch(it -> it.id().equals(account.id()) && overlap(it, account))) {
+      if (!isToldBy(shown, account.id(), account)) {
         shown.add(account);
       }
     }
     shown.stream()
         .sorted(Comparator.comparing(Message::at).reversed())
         .limit(MAX_ENDED)
-        .forEach(
-            it ->
-                builder.addEndedIncident(
-                    new Report.EndedIncident(it.id(), it.summary(), it.since(), it.at())));
+        .map(it -> new Report.EndedIncident(it.id(), it.summary(), it.since(), it.at()))
+        .forEach(builder::addEndedIncident);
   }
 
-  private static boolean overlap(Message one, Message other) {
-    return !one.since().isAfter(other.at()) && !other.since().isAfter(one.at());
+  /** Whether one of the accounts tells of the incident with this id at the time of a message. */
+  private static boolean isToldBy(List<Message> accounts, String id, Message message) {
+    return accounts.stream()
+        .filter(it -> it.id().equals(id))
+        .anyMatch(it -> !it.since().isAfter(message.at()) && !message.since().isAfter(it.at()));
   }
 }

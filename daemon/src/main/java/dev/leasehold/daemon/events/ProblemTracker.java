@@ -132,16 +132,11 @@ public final class ProblemTracker {
 
     /** A producer that could not know may need as long as the grace to find the problem again. */
     void keepOpen(long now) {
-      Duration wait = isInherited ? hold.plus(START) : hold;
       boolean hasProof =
           ProblemRules.isOfHostLease(problem.kind()) || problem.kind() == ProblemKind.GUEST_DOWN;
-      endsAt =
-          now
-              + (hasProof
-                      ? hold
-                      : wait.plus(
-                          ProblemRules.grace(problem.kind(), /* isDaemonNew= */ isInherited)))
-                  .toNanos();
+      Duration grace = ProblemRules.grace(problem.kind(), /* isDaemonNew= */ isInherited);
+      Duration search = isInherited ? START.plus(grace) : grace;
+      endsAt = now + (hasProof ? hold : hold.plus(search)).toNanos();
     }
   }
 

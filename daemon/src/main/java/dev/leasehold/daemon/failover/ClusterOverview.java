@@ -441,14 +441,13 @@ public final class ClusterOverview {
     }
     MembershipView hosts = cluster.get().hosts();
     Liveness former = hosts.liveness(record.run().member());
+    Optional<Member> present =
+        cluster.get().facts().offerOf(record.run().machine()).map(Offer::member);
     return former != Liveness.ALIVE
         && !former.isGone()
-        && cluster
-            .get()
-            .facts()
-            .offerOf(record.run().machine())
-            .filter(offer -> offer.member().hostId() != record.run().member().hostId())
-            .filter(offer -> hosts.liveness(offer.member()) == Liveness.ALIVE)
+        && present
+            .filter(it -> it.hostId() != record.run().member().hostId())
+            .filter(it -> hosts.liveness(it) == Liveness.ALIVE)
             .isPresent();
   }
 

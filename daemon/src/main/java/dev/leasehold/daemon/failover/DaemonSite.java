@@ -23,6 +23,7 @@ import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.report.LossReport;
 import dev.leasehold.report.ProblemText;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -102,17 +103,12 @@ final class DaemonSite implements Ports.DaemonPort {
 
   @Override
   public List<StoreLoss> losses() {
-    return context.recovery().losses().stream()
-        .map(
-            it ->
-                new StoreLoss(
-                    it.lockspace(),
-                    it.member(),
-                    it.holders().stream()
-                        .map(holder -> holder.process().pid())
-                        .collect(Collectors.toSet()),
-                    it.over().isPresent()))
-        .toList();
+    return context.recovery().losses().stream().map(DaemonSite::lossOf).toList();
+  }
+
+  private static StoreLoss lossOf(LossReport loss) {
+    var pids = loss.holders().stream().map(it -> it.process().pid()).collect(Collectors.toSet());
+    return new StoreLoss(loss.lockspace(), loss.member(), pids, loss.over().isPresent());
   }
 
   @Override

@@ -44,6 +44,7 @@ import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.PublishedAlarms;
 import dev.leasehold.ha.record.PublishedGuests;
+import dev.leasehold.ha.record.PublishedGuests.Listed;
 import dev.leasehold.ha.record.Requests;
 import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.lease.Member;
@@ -313,15 +314,12 @@ public final class FailoverService extends Service implements LeaseListener, Gue
     if (!areGuestsListed) {
       return previousGuests.orElse(PublishedGuests.NONE);
     }
-    Problem noLeases = ProblemKind.GUEST_WITHOUT_LEASES.problem();
-    return PublishedGuests.of(
-        shown.ownUnrecorded().stream()
-            .map(
-                it ->
-                    context.problems().isOpen(noLeases.with(Problem.Field.GUEST, it.name()))
-                        ? it.unprotected()
-                        : it)
-            .toList());
+    return PublishedGuests.of(shown.ownUnrecorded().stream().map(this::withProtection).toList());
+  }
+
+  private Listed withProtection(Listed guest) {
+    Problem noLeases = ProblemKind.GUEST_WITHOUT_LEASES.ofGuest(guest.name());
+    return context.problems().isOpen(noLeases) ? guest.unprotected() : guest;
   }
 
   /** Jobs are not kept on the system disk, whose failure may be the reason for a drain. */
@@ -332,8 +330,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
         context.environment().privileged() && Files.isDirectory(LastStart.directory())
             ? LibvirtMoves.usualDirectory()
             : context.environment().runDirectory().resolve("leasehold.requests");
-    Files.setPosixFilePermissions(
-        Files.createDirectories(directory), PosixFilePermissions.fromString("rwx------"));
+    makePrivate(directory);
     Records local = LibvirtMoves.recordsIn(directory);
     return new Ports.Requesting(
         store.map(GuestStore::requests).orElseGet(() -> Requests.local(local)),

@@ -182,12 +182,10 @@ public final class LostJournal {
       if (!slot.isHeld() || !isOurs(slot.record(), self.get())) {
         return List.of();
       }
-      if (lines.isEmpty()) {
-        lines.append(
-            JournalText.program(processes.bootId(), processes.self(), self.get().signature()));
-      }
-      lines.append(lockspace(directory, slot.record(), self.get().member()));
       Member member = self.get().member();
+      lines.append(
+          JournalText.program(processes.bootId(), processes.self(), self.get().signature()));
+      lines.append(lockspace(directory, slot.record(), member));
       LeaseReader leases = new LeaseReader(directory, storage);
       List<OwnLease> held = new ArrayList<>();
       for (String name : storage.list(directory.path(), TIMEOUT)) {

@@ -27,7 +27,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
-import java.util.function.Supplier;
 
 /**
  * The daemon's one {@link Cluster}, which serves both the leases of guests and their failover. It
@@ -69,26 +68,13 @@ public final class ClusterService extends Service {
             context.log()::warn);
     this.unprotected = new UnprotectedLibvirt(context, config);
     this.ssh = SshAccess.here(context.manager().config().shownHostName());
-    Supplier<HostFacts> facts =
-        () ->
-            new HostFacts(
-                version,
-                context.watchdog().protects(),
-                room(),
-                witnesses.addresses(),
-                unprotected.isConfirmed(),
-                unprotected.leasesNetworkDisks(),
-                Optional.of(HostSetup.of(config, context.kept().service().exists())),
-                witnesses.keyIds(),
-                ssh.published());
-
     this.cluster =
         new Cluster(
             context.manager(),
             host,
             context.tasks(),
             config,
-            facts,
+            () -> facts(version),
             witnesses,
             () -> ClusterKey.find(ClusterKey.FILE),
             log());
@@ -97,9 +83,19 @@ public final class ClusterService extends Service {
     this.outages = new OutageReporter(context, config, cluster, witnesses, watchdogClients, space);
   }
 
-  private long room() {
+  /** Returns what this host publishes of itself. */
+  private HostFacts facts(String version) {
     long installed = new HostInventory().installedMemory();
-    return MemoryCapacity.of(config.restarts(), installed, committedMemory.getAsLong()).memory();
+    return new HostFacts(
+        version,
+        context.watchdog().protects(),
+        MemoryCapacity.of(config.restarts(), installed, committedMemory.getAsLong()).memory(),
+        witnesses.addresses(),
+        unprotected.isConfirmed(),
+        unprotected.leasesNetworkDisks(),
+        Optional.of(HostSetup.of(config, context.kept().service().exists())),
+        witnesses.keyIds(),
+        ssh.published());
   }
 
   /** Sets the supplier of the declared memory of this host's guests, in MiB. It must not block. */

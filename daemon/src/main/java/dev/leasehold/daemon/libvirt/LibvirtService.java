@@ -14,15 +14,12 @@ import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.daemon.events.ProblemRegistry;
 import dev.leasehold.daemon.files.EventName;
-import dev.leasehold.daemon.outage.OutageReporter;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LockspaceView;
-import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.resource.ResourceLocation;
-import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.check.LockSocket;
@@ -31,6 +28,7 @@ import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.DiskLeases;
+import dev.leasehold.libvirt.leases.DiskLeases.LeaseProblem;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.libvirt.leases.Log;
 import dev.leasehold.libvirt.leases.ResumeOverride;
@@ -45,8 +43,8 @@ import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Report;
+import dev.leasehold.report.json.Json;
 import java.io.IOException;
-import java.math.BigInteger;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -56,6 +54,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -84,7 +83,6 @@ public final class LibvirtService extends Service {
   private final LeaseholdConfig config;
   private final ClusterService clusterService;
   private final Cluster cluster;
-  private final OutageReporter outages;
   private final DiskLeases leases;
   private final Libvirt libvirt;
   private volatile Optional<VirtlockdServer> server = Optional.empty();
@@ -108,7 +106,7 @@ public final class LibvirtService extends Service {
     this.config = config;
     this.clusterService = clusterService;
     this.cluster = clusterService.cluster();
-    this.outages = clusterService.outages();
+
     this.leases =
         new DiskLeases(
             context.manager(),
@@ -133,11 +131,8 @@ public final class LibvirtService extends Service {
 
     @Override
     public void splitBrain(Guest guest, String cause) {
-      Problem problem =
-          problemOf(
-              new DiskLeases.LeaseProblem(
-                  DiskLeases.LeaseProblem.Kind.SPLIT_BRAIN, guest, cause, true));
-      context.problems().begin(problem);
+      LeaseProblem found = new LeaseProblem(LeaseProblem.Kind.SPLIT_BRAIN, guest, cause, true);
+      context.problems().begin(problemOf(found));
     }
 
     @Override
@@ -253,20 +248,14 @@ public final class LibvirtService extends Service {
     if (Sharing.ofFile(config.diskLeaseDir(), mounts) != Sharing.LOCAL) {
       return Optional.empty();
     }
-    ResourceSnapshot held = context.resources();
-    Set<HolderId> exposed =
-        held.leases().stream()
-            .filter(lease -> lease.mode() == HoldMode.EXCLUSIVE) // backing files are only read
-            .filter(
-                lease ->
-                    lease
-                        .diskPath()
-                        .filter(disk -> Sharing.ofDisk(disk, mounts) == Sharing.SHARED)
-                        .isPresent())
-            .flatMap(lease -> lease.holders().stream().map(share -> share.holder()))
-            .collect(Collectors.toSet());
-    return held.holders().stream()
-        .filter(holder -> exposed.contains(holder.id()))
+
+    Predicate<String> isShared = disk -> Sharing.ofDisk(disk, mounts) == Sharing.SHARED;
+    // Backing files have shared leases, and are only read.
+    return context
+        .resources()
+        .holdersOf(
+            it -> it.mode() == HoldMode.EXCLUSIVE && it.diskPath().filter(isShared).isPresent())
+        .stream()
         .map(holder -> holder.label().name())
         .min(String::compareTo);
   }
@@ -290,7 +279,7 @@ public final class LibvirtService extends Service {
     config.hostName().ifPresent(report::hostName);
     report.addStore(config.store());
     cluster.hosts().forEach(host -> report.addHost(hostOf(host)));
-    outages.report(report);
+    clusterService.outages().report(report);
     cluster.obstacle().ifPresent(report::obstacle);
     cluster.joinedBy().ifPresent(report::joinedBy);
     socket
@@ -395,7 +384,7 @@ public final class LibvirtService extends Service {
   private static Report.Host hostOf(HostRecord host) {
     return new Report.Host(
         host.member().hostId(),
-        new BigInteger(Long.toUnsignedString(host.member().generation())),
+        Json.unsigned(host.member().generation()),
         host.name(),
         host.facts().version(),
         host.facts().hasWatchdog(),
@@ -413,7 +402,7 @@ public final class LibvirtService extends Service {
         .because(found.cause());
   }
 
-  private static Problem problemOf(DiskLeases.LeaseProblem leaseProblem) {
+  private static Problem problemOf(LeaseProblem leaseProblem) {
     Problem problem =
         switch (leaseProblem.kind()) {
           case SPLIT_BRAIN ->
@@ -480,7 +469,7 @@ public final class LibvirtService extends Service {
 
   @Override
   public boolean mayPersist(Problem problem, Report report) {
-    return outages.mayPersist(problem);
+    return clusterService.outages().mayPersist(problem);
   }
 
   @Override

@@ -97,14 +97,14 @@ public record OutageReporter(
 
   /** A problem for each host whose renewals the storage lacks. */
   private static Stream<Problem> splits(OutageStanding standing) {
+    Problem split = ProblemKind.STORAGE_SPLIT.ofStore(standing.store().path());
     return standing.peers().stream()
         .filter(PeerView::isSplit)
         .map(
-            peer ->
-                ProblemKind.STORAGE_SPLIT
-                    .ofStore(standing.store().path())
-                    .with(Field.HOST, standing.nameOf(peer.hostId()))
-                    .with(Field.REACHABLE, peer.answers()));
+            it ->
+                split
+                    .with(Field.HOST, standing.nameOf(it.hostId()))
+                    .with(Field.REACHABLE, it.answers()));
   }
 
   private Optional<OutageStanding> standingIn(Name lockspace) {

@@ -100,15 +100,13 @@ final class RestartSite implements SelfRestart.RestartPort {
 
   @Override
   public Optional<String> obstacle() {
+    Lockspaces lockspaces = context.manager().lockspaces();
     return files
         .currentError()
         .map(mistake -> "the configuration has a mistake: " + mistake)
         .or(successor::obstacle)
         .or(this::undecidedResumption)
-        .or(
-            () ->
-                unsettledLockspace(
-                    context.manager().lockspaces(), context.clock().monotonicSeconds()))
+        .or(() -> unsettledLockspace(lockspaces, context.clock().monotonicSeconds()))
         .or(() -> services.get().stream().flatMap(it -> it.restartObstacle().stream()).findFirst())
         .or(this::runningCommand)
         .or(this::missingGuard)
@@ -229,10 +227,7 @@ final class RestartSite implements SelfRestart.RestartPort {
 
   /** Returns a problem if the configured timeout takes effect only on a host without guests. */
   Optional<Problem> keptFireTimeout() {
-    int configured =
-        cluster().isEmpty()
-            ? context.options().filesFireTimeout()
-            : clusterFireTimeout().orElse(context.options().filesFireTimeout());
+    int configured = clusterFireTimeout().orElse(context.options().filesFireTimeout());
     if (configured == watchdog.fireTimeout() || nextFireTimeout().isPresent()) {
       return Optional.empty();
     }

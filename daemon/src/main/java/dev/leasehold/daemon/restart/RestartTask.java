@@ -82,11 +82,8 @@ public final class RestartTask {
     problems.note("fire timeout", site.keptFireTimeout().stream().toList());
     problems.note(
         "watchdog device",
-        context
-            .watchdog()
-            .keptSetting()
+        context.watchdog().keptSetting().stream()
             .map(kept -> ProblemRegistry.notApplied(kept.getKey(), kept.getValue()))
-            .stream()
             .toList());
   }
 

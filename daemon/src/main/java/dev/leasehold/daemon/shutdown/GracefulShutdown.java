@@ -306,16 +306,15 @@ public final class GracefulShutdown {
    */
   private boolean mustOutlastOutage() {
     long now = context.clock().monotonicSeconds();
+    var outages = context.manager().outages();
     return context.lockspaces().stream()
         .filter(space -> space.validUntil().isPresent() && !space.dead())
         .anyMatch(
             space ->
                 hangs(space.lastResult(), space.lastSuccess(), space.lastAttempt(), now)
-                    || context
-                        .manager()
-                        .outages()
+                    || outages
                         .view(space.spec().name())
-                        .filter(GracefulShutdown::reliesOnFarewell)
+                        .filter(it -> reliesOnFarewell(it))
                         .isPresent());
   }
 

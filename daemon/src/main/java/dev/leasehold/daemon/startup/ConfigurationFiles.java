@@ -63,7 +63,7 @@ public final class ConfigurationFiles {
     } catch (BadOptionException e) {
       error = e;
     }
-    Optional<Settings> last = copied(source).filter(good -> isNeeded(good.environment()));
+    Optional<Settings> last = ofNeededDaemon(source);
     if (last.isPresent()) {
       return new ConfigurationFiles(source, files, last.get(), Optional.of(error.message()));
     }
@@ -78,7 +78,7 @@ public final class ConfigurationFiles {
    */
   private static void requireKeepsLeases(Settings now, Settings.Source source)
       throws BadOptionException {
-    Optional<Settings> last = copied(source).filter(good -> isNeeded(good.environment()));
+    Optional<Settings> last = ofNeededDaemon(source);
     if (last.isEmpty()) {
       return;
     }
@@ -111,11 +111,13 @@ public final class ConfigurationFiles {
     }
   }
 
-  private static Optional<Settings> copied(Settings.Source source) {
+  /** Returns the settings of the last daemon, if {@linkplain #isNeeded it needs a successor}. */
+  private static Optional<Settings> ofNeededDaemon(Settings.Source source) {
     try {
       // Unless this user alone can write the directory, anybody could have written the copies.
       OwnDirectory.check(LastStart.directory());
-      return Optional.of(checked(source.read(LastStart::copyOf)));
+      return Optional.of(checked(source.read(LastStart::copyOf)))
+          .filter(it -> isNeeded(it.environment()));
     } catch (IOException | Failure | BadOptionException e) {
       return Optional.empty();
     }

@@ -36,6 +36,7 @@ public record EventSetup(Settings settings, DaemonLog log) {
   /** Returns the daemon's event log, which continues that of the previous daemon. */
   public EventLog open(Clock clock) {
     EventLog events = new EventLog(clock, log::log);
+    events.incidents().nameHost(nameInReports());
     Optional<String> command = settings.options().text(DaemonOption.NOTIFY_COMMAND);
     if (command.isPresent()) {
       String host =
@@ -61,6 +62,15 @@ public record EventSetup(Settings settings, DaemonLog log) {
             _ -> true,
             (event, leftOut) -> book.join().keep(event, leftOut)));
     return events;
+  }
+
+  /** Reports have the configured name only on a host that serves libvirt. */
+  private String nameInReports() {
+    return settings
+        .leases()
+        .filter(it -> it.config().virtlockdSocket().isPresent())
+        .flatMap(it -> it.config().hostName())
+        .orElseGet(HostName::current);
   }
 
   private EventFile openFiles(EventLog events) {

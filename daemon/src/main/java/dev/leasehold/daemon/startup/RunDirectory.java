@@ -136,22 +136,18 @@ public final class RunDirectory implements AutoCloseable {
    * make that file too long to read by taking many locks.
    */
   private static boolean isLockedByReader(FileChannel channel) throws IOException {
-    try {
-      return channel.tryLock(0, Long.MAX_VALUE, true) != null;
-    } catch (OverlappingFileLockException e) {
-      return false; // this very process has the write lock
-    }
+    return tryLock(channel, /* isShared= */ true);
   }
 
   /** Takes the lock, and waits for it if its holder is willing to end for another daemon. */
   private static boolean acquireLock(FileChannel channel, Path ending) throws IOException {
-    boolean locked = tryLock(channel);
+    boolean locked = tryLock(channel, /* isShared= */ false);
     if (!locked && Files.isRegularFile(ending, LinkOption.NOFOLLOW_LINKS)) {
       Files.writeString(ending, WANTED, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS);
       long end = System.nanoTime() + TIMEOUT_NANOS;
       while (!locked && System.nanoTime() < end) {
         LockSupport.parkNanos(POLL_NANOS);
-        locked = tryLock(channel);
+        locked = tryLock(channel, /* isShared= */ false);
       }
       if (!locked) {
         // The other daemon must not exit later for a successor that has given up.
@@ -205,19 +201,18 @@ public final class RunDirectory implements AutoCloseable {
   public static Optional<String> provide(Path path) throws IOException {
     make(path);
     own(path);
-    List<Path> foreignFilesWarning;
+    List<Path> foreign;
     try (Stream<Path> files = Files.list(path)) {
-      foreignFilesWarning = files.filter(file -> !isOurs(file)).toList();
+      foreign = files.filter(file -> !isOurs(file)).toList();
     }
-    if (foreignFilesWarning.isEmpty()) {
+    if (foreign.isEmpty()) {
       return Optional.empty();
     }
     Path aside = Files.createTempDirectory(path, "aside-");
-    for (Path file : foreignFilesWarning) {
+    for (Path file : foreign) {
       Files.move(file, aside.resolve(file.getFileName()));
     }
-    String names =
-        foreignFilesWarning.stream().map(file -> "" + file.getFileName()).collect(joining(", "));
+    String names = foreign.stream().map(file -> "" + file.getFileName()).collect(joining(", "));
     return Optional.of(
         ("files in %s were not this daemon's, and are not trusted: %s; they are in %s now. Find out"
                 + " who has written them, then remove them")
@@ -303,11 +298,11 @@ public final class RunDirectory implements AutoCloseable {
     }
   }
 
-  private static boolean tryLock(FileChannel channel) throws IOException {
+  private static boolean tryLock(FileChannel channel, boolean isShared) throws IOException {
     try {
-      return channel.tryLock() != null;
+      return channel.tryLock(0, Long.MAX_VALUE, isShared) != null;
     } catch (OverlappingFileLockException e) {
-      return false; // this very process has the lock
+      return false; // this very process has the write lock
     }
   }
 

@@ -5,6 +5,7 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
+import dev.leasehold.daemon.journal.DaemonRecovery;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.engine.LeaseManager;
@@ -105,15 +106,7 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
         state.lockspaces().stream()
             .map(view -> DaemonSpace.of(view, clock().monotonicSeconds()))
             .toList();
-    String resumed =
-        context
-            .recovery()
-            .resumed()
-            .map(
-                it ->
-                    "restarted at %s, %s s after a renewal; all leases were kept"
-                        .formatted(ClockTime.withDate(it.at()), it.away().toSeconds()))
-            .orElse("");
+    String resumed = context.recovery().resumed().map(DaemonView::describe).orElse("");
     return DaemonReport.of(
         manager().config().hostName().toString(),
         watchdog(state, spaces),
@@ -121,6 +114,11 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
         resumed,
         lockspace.toString(),
         own);
+  }
+
+  private static String describe(DaemonRecovery.Resumed restart) {
+    return "restarted at %s, %s s after a renewal; all leases were kept"
+        .formatted(ClockTime.withDate(restart.at()), restart.away().toSeconds());
   }
 
   /** The state of this host in all its lockspaces. No I/O. */

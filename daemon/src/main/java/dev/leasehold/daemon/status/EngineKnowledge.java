@@ -119,7 +119,7 @@ final class EngineKnowledge implements HostKnowledge {
   /** The leases that this host holds exclusively, and whose disks the engine knows. */
   @Override
   public Set<String> knownInFull() {
-    return daemon.manager().leases().snapshot().leases().stream()
+    return daemon.context().resources().leases().stream()
         .filter(lease -> lease.granted() && lease.mode() == HoldMode.EXCLUSIVE)
         .filter(lease -> lease.diskPath().isPresent())
         .filter(lease -> lease.where().id().lockspace().sameName(DaemonContext.STORE))
@@ -167,13 +167,9 @@ final class EngineKnowledge implements HostKnowledge {
     return held.disk().isEmpty()
         && read.disk().isPresent()
         && read.holders().stream()
-            .anyMatch(
-                it ->
-                    !it.shared()
-                        && it.note().isPresent()
-                        && it.hostId() == own.hostId()
-                        && it.generation() == own.generation()
-                        && it.acquired() == own.acquired());
+            .filter(it -> !it.shared() && it.note().isPresent())
+            .filter(it -> it.hostId() == own.hostId() && it.generation() == own.generation())
+            .anyMatch(it -> it.acquired() == own.acquired());
   }
 
   /**
@@ -220,21 +216,19 @@ final class EngineKnowledge implements HostKnowledge {
         state.resources().holders().stream()
             .collect(Collectors.toMap(HolderSnapshot::id, it -> it));
     return state.resources().leases().stream()
-        .filter(
-            lease -> lease.granted() && lease.where().id().lockspace().sameName(view.spec().name()))
+        .filter(LeaseSnapshot::granted)
+        .filter(lease -> lease.where().id().lockspace().sameName(view.spec().name()))
         .filter(lease -> LeaseName.is(lease.where().id().resource().toString()))
-        .map(
-            lease ->
-                lineOf(
-                    lease,
-                    lease.holders().stream().findFirst().map(share -> holders.get(share.holder()))))
+        .map(lease -> lineOf(lease, holders))
         .toList();
   }
 
   /**
    * Describes a lease of this host from the engine's state, as a read of the lease's file would.
    */
-  private LeaseLine lineOf(LeaseSnapshot lease, Optional<HolderSnapshot> holder) {
+  private LeaseLine lineOf(LeaseSnapshot lease, Map<HolderId, HolderSnapshot> holders) {
+    Optional<HolderSnapshot> holder =
+        lease.holders().stream().findFirst().map(share -> holders.get(share.holder()));
     boolean shared = lease.mode() == HoldMode.SHARED;
     Member member = lease.member();
     HolderLabel label = holder.map(HolderSnapshot::label).orElse(HolderLabel.NONE);

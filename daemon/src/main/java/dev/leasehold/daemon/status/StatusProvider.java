@@ -3,6 +3,7 @@ package dev.leasehold.daemon.status;
 
 import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.daemon.service.DaemonContext;
+import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.ha.placement.HostLoad;
 import dev.leasehold.linux.Account;
 import dev.leasehold.report.json.Json;
@@ -92,12 +93,8 @@ public final class StatusProvider {
 
   /** Whether no renewal of this host is overdue, so that the storage can bear reads for a page. */
   private boolean renewsInTime() {
-    return daemon
-        .manager()
-        .outages()
-        .view(DaemonContext.STORE)
-        .filter(view -> !view.isOverdue())
-        .isPresent();
+    Optional<OutageView> store = daemon.manager().outages().view(DaemonContext.STORE);
+    return store.isPresent() && !store.get().isOverdue();
   }
 
   /**

@@ -123,13 +123,10 @@ public final class HostWatchdog implements Watchdog {
     this.recovered =
         RecoveryPlan.of(find(ports, settings, journal), settings, ports.clock().monotonicSeconds());
     this.orderedTimeout = recovered.fireTimeout();
-    recovered
-        .deadlines()
-        .forEach(
-            (test, expiry) ->
-                deadlines.add(
-                    new LockspaceDeadline(
-                        test, expiry, ports.wdmd().inherit(test, orderedTimeout))));
+    for (Map.Entry<String, Long> resumed : recovered.deadlines().entrySet()) {
+      Optional<Test> connection = ports.wdmd().inherit(resumed.getKey(), orderedTimeout);
+      deadlines.add(new LockspaceDeadline(resumed.getKey(), resumed.getValue(), connection));
+    }
     this.outcome =
         new Outcome(
             -1,
@@ -192,7 +189,7 @@ public final class HostWatchdog implements Watchdog {
         round();
       } catch (RuntimeException e) {
         // The rounds must go on after any bug of ours, or the host is reset.
-        ports.warning().accept("internal error in the task of the watchdog: " + e);
+        ports.warn("internal error in the task of the watchdog: " + e);
         ports.tasks().sleep(INTERVAL);
       }
       if (protects() != wasProtected) {
@@ -217,16 +214,12 @@ public final class HostWatchdog implements Watchdog {
     } catch (IOException e) {
       guardFault = Optional.of(FailureMessages.describe(e));
       if (before.guardFault().isEmpty()) {
-        ports
-            .warning()
-            .accept(
-                "the daemon has no guard, and keeps trying to start one: "
-                    + guardFault.get()
-                    + running
-                        .map(
-                            path ->
-                                ". Until then nobody feeds " + path + ", which MAY RESET THIS HOST")
-                        .orElse(""));
+        String risk =
+            running
+                .map(it -> ". Until then nobody feeds " + it + ", which MAY RESET THIS HOST")
+                .orElse("");
+        ports.warn(
+            "the daemon has no guard, and keeps trying to start one: " + guardFault.get() + risk);
       }
     }
 
@@ -304,9 +297,7 @@ public final class HostWatchdog implements Watchdog {
     } catch (IOException e) {
       ports.guard().replace(!orders(List.of()).isExpiring(ports.clock().monotonicSeconds()));
       if (outcome.version() >= 0) {
-        ports
-            .warning()
-            .accept("the guard has ended or did not answer, and a new one has replaced it");
+        ports.warn("the guard has ended or did not answer, and a new one has replaced it");
       }
       return sendAfterTakeover(orders, running);
     }
@@ -366,12 +357,9 @@ public final class HostWatchdog implements Watchdog {
   }
 
   private void announce() {
+    Optional<String> alarm = outcome.gap().map(why -> "NO WATCHDOG: " + why + ", so " + NO_RESET);
     listener.protectionChanged(
-        protects(),
-        outcome
-            .gap()
-            .map(why -> "NO WATCHDOG: " + why + ", so " + NO_RESET)
-            .orElseGet(() -> "this host has a watchdog: " + description()));
+        alarm.isEmpty(), alarm.orElseGet(() -> "this host has a watchdog: " + description()));
   }
 
   /**

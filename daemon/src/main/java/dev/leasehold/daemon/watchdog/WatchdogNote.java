@@ -67,10 +67,8 @@ record WatchdogNote(int fireTimeout, int filesFireTimeout, Optional<String> devi
   }
 
   private static void warn(WatchdogPorts ports, IOException cause) {
-    ports
-        .warning()
-        .accept(
-            "%s cannot be used: %s; do not change the settings of the watchdog while this host has guests"
-                .formatted(ports.runDirectory().describe(FILE), cause.getMessage()));
+    ports.warn(
+        "%s cannot be used: %s; do not change the settings of the watchdog while this host has guests"
+            .formatted(ports.runDirectory().describe(FILE), cause.getMessage()));
   }
 }

@@ -22,4 +22,10 @@ public record WatchdogPorts(
     Records runDirectory,
     Clock clock,
     Tasks tasks,
-    Consumer<String> warning) {}
+    Consumer<String> warning) {
+
+  /** Writes a line to the log. */
+  void warn(String line) {
+    warning.accept(line);
+  }
+}

@@ -13,6 +13,7 @@ import dev.leasehold.lease.Clock;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.Report.Guest.State;
+import dev.leasehold.report.status.Incidents;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -448,5 +449,31 @@ class IncidentTrackerTest implements Clock {
     Peers.Peer former = new Peers.Peer("kvm1", true, PublishedAlarms.NONE);
 
     assertThat(new Peers("kvm2", List.of(former, present)).named("kvm1")).contains(present);
+  }
+
+  @Test
+  void aProblemFromBeforeTheFirstReportHasTheIncidentOfItsMessages() {
+    Problem early = ProblemKind.NO_WATCHDOG.problem();
+    kvm1.events.incidents().nameHost("kvm1");
+    kvm1.events.problems().begin(early);
+    kvm1.own = List.of(early);
+    pass(20);
+
+    assertThat(stages()).containsExactly("no_watchdog on kvm1 begun");
+    assertThat(kvm1.written)
+        .extracting(it -> it.fact(DaemonEvent.INCIDENT))
+        .containsOnly("no_watchdog on kvm1");
+  }
+
+  @Test
+  void aGuestThatIsDownFollowsOnlyFromItsOwnDisks() {
+    Problem disk = ProblemKind.DISK_UNAVAILABLE.ofGuest("web0").with(Field.STORAGE, "/a");
+    Problem other = ProblemKind.DISK_UNAVAILABLE.ofGuest("web1").with(Field.STORAGE, "/b");
+    Problem halted = ProblemKind.GUEST_DOWN.problem().with(Field.END, "halted");
+    Incidents incidents = new Incidents(List.of(disk, other), Optional.empty());
+
+    assertThat(incidents.idOf(halted.with(Field.GUEST, "web1"))).isEqualTo("disks on /b");
+    assertThat(incidents.idOf(halted.with(Field.GUEST, "web2"))).isEqualTo("guest web2");
+    assertThat(incidents.idOf(UNCOVERED)).isEqualTo("disks on /a");
   }
 }

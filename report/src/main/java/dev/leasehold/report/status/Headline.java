@@ -77,16 +77,12 @@ public record Headline(Level level, @JsonProperty("words") String line, boolean 
             .map(ClusterSummary::new);
     // A host with HA that has yet to read the records may lack guests that are down.
     boolean isUnconfirmed = !cluster.flatMap(it -> it.host().covered()).orElse(true);
+    boolean isNotice =
+        isUnconfirmed || !usage.isProtected() || problems.stream().anyMatch(Problem::isMuted);
+    Level ofIncidents = urgent.isEmpty() ? Level.OK : urgent.getFirst().level();
+    Level ofGuests = guests.map(ClusterSummary::level).orElse(Level.OK);
     Level level =
-        Collections.max(
-            List.of(
-                urgent.isEmpty() ? Level.OK : urgent.getFirst().level(),
-                guests.map(ClusterSummary::level).orElse(Level.OK),
-                isUnconfirmed
-                        || !usage.isProtected()
-                        || problems.stream().anyMatch(Problem::isMuted)
-                    ? Level.NOTICE
-                    : Level.OK));
+        Collections.max(List.of(ofIncidents, ofGuests, isNotice ? Level.NOTICE : Level.OK));
     boolean isSuccess =
         !level.isAlarming()
             && problems.stream().noneMatch(it -> it.kind() == ProblemKind.NOT_READY);

@@ -174,10 +174,8 @@ public final class HostStatus {
     Headline headline = Headline.of(host.usage(store), problems, cluster);
     Optional<SeenHost> late =
         store.hosts().stream()
-            .filter(
-                it ->
-                    it.age().heartbeat().liveness() == Liveness.LATE
-                        && it.liveness() == Liveness.ALIVE)
+            .filter(it -> it.liveness() == Liveness.ALIVE)
+            .filter(it -> it.age().heartbeat().liveness() == Liveness.LATE)
             .filter(it -> guestsIn(cluster).stream().anyMatch(guest -> isRunningOn(guest, it)))
             .filter(it -> !isOwn(it))
             .findFirst();
@@ -219,12 +217,10 @@ public final class HostStatus {
    * because two hosts may share a name.
    */
   private boolean isOwn(SeenHost seen) {
+    String path = store.address().lockspacePath();
     return store.own().contains(seen.hostId())
         || daemon().lockspaces().stream()
-            .anyMatch(
-                it ->
-                    it.path().equals(store.address().lockspacePath())
-                        && it.hostId() == seen.hostId());
+            .anyMatch(it -> it.path().equals(path) && it.hostId() == seen.hostId());
   }
 
   // ---- the answer to a command ----

@@ -15,6 +15,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -65,13 +66,29 @@ public final class Incidents {
   /** The problems that other problems can follow from, the most fundamental first. */
   private final List<Problem> causes;
 
-  private Incidents(List<Problem> problems, Optional<Report> report) {
+  /** The {@link #causes} that are about no single guest. */
+  private final List<Problem> causesOfMany;
+
+  /** The other {@link #causes}, of which there may be thousands, by the names of their guests. */
+  private final Map<String, List<Problem>> causesByGuest;
+
+  /** Finds the causes among the problems of a host. The result is immutable. */
+  public Incidents(List<Problem> problems, Optional<Report> report) {
     this.report = report;
     this.causes =
         problems.stream()
             .filter(it -> isInStore(it) && depth(it) < Integer.MAX_VALUE)
             .sorted(Comparator.comparingInt(Incidents::depth))
             .toList();
+    this.causesOfMany = causes.stream().filter(it -> !isOfOneGuest(it)).toList();
+    this.causesByGuest =
+        causes.stream()
+            .filter(Incidents::isOfOneGuest)
+            .collect(Collectors.groupingBy(Problem::subject));
+  }
+
+  private static boolean isOfOneGuest(Problem cause) {
+    return cause.kind() == ProblemKind.DISK_UNAVAILABLE || cause.kind() == ProblemKind.GUEST_HALTED;
   }
 
   /**
@@ -106,11 +123,6 @@ public final class Incidents {
     return groups.entrySet().stream()
         .map(group -> incidents.describe(group.getKey(), group.getValue()))
         .toList();
-  }
-
-  /** Returns the id of the incident to which a problem belongs, given the other problems. */
-  public static String idOf(Problem problem, List<Problem> others, Optional<Report> report) {
-    return new Incidents(others, report).idOf(problem);
   }
 
   /** Says what becomes of the guests of an incident's absent host, if records tell of them all. */
@@ -161,12 +173,20 @@ public final class Incidents {
     return lockspace.isEmpty() || StoreAddress.isStore(lockspace);
   }
 
-  private String idOf(Problem problem) {
+  /** Returns the id of the incident to which a problem belongs, given the other problems. */
+  public String idOf(Problem problem) {
     if (!isInStore(problem)) {
       boolean isOfLease = OF_STORAGE.contains(problem.kind()) || followsLoss(problem.kind());
       return (isOfLease ? STORAGE : ownId(problem)) + " in " + problem.get(Field.LOCKSPACE);
     }
-    return causes.stream()
+    // Only the loss of cover can follow from a problem of another guest.
+    Stream<Problem> candidates =
+        problem.kind() == ProblemKind.HOST_LOSS_NOT_COVERED
+            ? causes.stream()
+            : Stream.concat(
+                causesOfMany.stream(),
+                causesByGuest.getOrDefault(problem.subject(), List.of()).stream());
+    return candidates
         .filter(cause -> depth(cause) < depth(problem) && follows(problem, cause))
         // A muted cause or a notice must not hide an alarm.
         .filter(cause -> cause.needsAttention() || !problem.needsAttention())

@@ -60,17 +60,12 @@ public record LeaseRow(
   /** Returns a row for each lease. */
   public static List<LeaseRow> of(List<LeaseLine> leases, List<SeenHost> hosts) {
     Map<Long, SeenHost> byId = hosts.stream().collect(Collectors.toMap(SeenHost::hostId, it -> it));
-    return leases.stream()
-        .map(
-            it ->
-                new LeaseRow(
-                    it.name(),
-                    it.disk(),
-                    it.holders().stream().map(holder -> Holder.of(holder, byId)).toList(),
-                    it.guests(),
-                    it.cleared(),
-                    it.fault()))
-        .toList();
+    return leases.stream().map(lease -> of(lease, byId)).toList();
+  }
+
+  private static LeaseRow of(LeaseLine it, Map<Long, SeenHost> hosts) {
+    List<Holder> holders = it.holders().stream().map(holder -> Holder.of(holder, hosts)).toList();
+    return new LeaseRow(it.name(), it.disk(), holders, it.guests(), it.cleared(), it.fault());
   }
 
   LeaseLine line() {

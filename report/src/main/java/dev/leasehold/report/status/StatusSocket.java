@@ -67,15 +67,9 @@ public final class StatusSocket {
   public record Question(String store, Detail detail, LeaseQuery query) {
     /** Returns the line that the command sends. */
     public String line() {
-      return String.join(
-              SEPARATOR,
-              detail.name(),
-              store,
-              String.join(" ", query.leases()),
-              query.guest().orElse(""),
-              FORMAT)
-          + SEPARATOR
-          + "\n";
+      String leases = String.join(" ", query.leases());
+      String guest = query.guest().orElse("");
+      return String.join(SEPARATOR, detail.name(), store, leases, guest, FORMAT, "\n");
     }
 
     /** Parses a {@link #line}; empty if the text is no whole question. */

@@ -112,18 +112,14 @@ public record StoreReport(
         here.filter(it -> it.health() == DaemonSpace.Health.OUTAGE)
             .map(it -> now.minus(it.unrenewed()));
     Optional<Instant> asOf = shown.map(at -> outageBegan.filter(at::isAfter).orElse(at));
-    return fault.map(it -> it.failure().firstLine() + "; " + age(asOf, now));
+    String age = asOf.map(at -> age(at, now)).orElse("it was not read yet");
+    return fault.map(it -> it.failure().firstLine() + "; " + age);
   }
 
   /** Says when the storage was read last, and how long ago that is. */
-  private static String age(Optional<Instant> readAt, Instant now) {
-    return readAt
-        .map(
-            at ->
-                "last read at %s, %d s ago"
-                    .formatted(
-                        ClockTime.of(at, now), Math.max(0, Duration.between(at, now).toSeconds())))
-        .orElse("it was not read yet");
+  private static String age(Instant readAt, Instant now) {
+    long seconds = Math.max(0, Duration.between(readAt, now).toSeconds());
+    return "last read at %s, %d s ago".formatted(ClockTime.of(readAt, now), seconds);
   }
 
   /** Returns this report with further leases, which replace those of the same names. */
@@ -195,27 +191,16 @@ public record StoreReport(
   /** Returns the guests that are down if their host is, by the id of that host. */
   private Map<Long, HolderNames> guestsByHost() {
     Map<UUID, HolderNote> newest = new HashMap<>();
-    for (LeaseLine lease : leases) {
-      for (HolderNote note : lease.guests()) {
-        note.guestUuid()
-            .ifPresent(
-                guest ->
-                    newest.merge(
-                        guest,
-                        note,
-                        (one, other) -> one.acquiredAt() > other.acquiredAt() ? one : other));
-      }
-    }
+    BinaryOperator<HolderNote> later =
+        (one, other) -> one.acquiredAt() > other.acquiredAt() ? one : other;
+    leases.stream()
+        .flatMap(lease -> lease.guests().stream())
+        .forEach(note -> note.guestUuid().ifPresent(guest -> newest.merge(guest, note, later)));
     Map<Long, HolderNames> guests = new HashMap<>();
     for (LeaseLine lease : leases) {
       for (HolderLine holder : lease.holders()) {
-        boolean hasMoved =
-            holder
-                .note()
-                .flatMap(HolderNote::guestUuid)
-                .map(newest::get)
-                .filter(note -> note.hostId() != holder.hostId())
-                .isPresent();
+        Optional<HolderNote> last = holder.note().flatMap(HolderNote::guestUuid).map(newest::get);
+        boolean hasMoved = last.isPresent() && last.get().hostId() != holder.hostId();
         if (hostOf(holder)
             .filter(it -> it.isDownWith(holder.shared(), holder.label(), hasMoved))
             .isPresent()) {
