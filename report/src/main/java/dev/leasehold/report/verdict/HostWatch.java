@@ -63,14 +63,12 @@ public final class HostWatch {
             .map(DaemonSighting::respite)
             .orElseGet(() -> Heartbeat.respiteOf(slot.record()));
     Known known = isOwn ? Known.EXACTLY : now.known();
+    boolean isSplit = daemon.filter(DaemonReport::isStorageSplit).isPresent();
+    Heartbeat.Mark mark = Heartbeat.Mark.of(slot.record(), isSplit);
+    int ioTimeout = slot.record().ioTimeout();
+    int assumed = Math.max(fireTimeout, published);
     return SeenHost.of(
-        slot,
-        Heartbeat.Mark.of(slot.record(), daemon.filter(DaemonReport::isStorageSplit).isPresent()),
-        unchanged,
-        known,
-        Math.max(fireTimeout, published),
-        respite,
-        wallTime);
+        slot, HostAge.of(mark, unchanged, known, ioTimeout, assumed, respite, wallTime));
   }
 
   private Seen follow(Seen before, Seen now) {

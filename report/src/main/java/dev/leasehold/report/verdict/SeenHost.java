@@ -61,23 +61,10 @@ public record SeenHost(
     Optional<String> fault) {
 
   /**
-   * Describes a host from a direct read of the lockspace.
-   *
-   * @param unchanged for how long its record has not changed
-   * @param fireTimeout the watchdog timeout (W) in seconds
-   * @param respite see {@link Heartbeat#respite}
-   * @param now the wall clock at which {@code unchanged} was measured
+   * Describes a host from a direct read of its record, which has been unchanged for {@code age}.
    */
-  public static SeenHost of(
-      Slot slot,
-      Heartbeat.Mark mark,
-      Duration unchanged,
-      Known known,
-      int fireTimeout,
-      Duration respite,
-      Instant now) {
+  static SeenHost of(Slot slot, HostAge age) {
     LeaderRecord record = slot.record();
-    HostAge age = HostAge.of(mark, unchanged, known, record.ioTimeout(), fireTimeout, respite, now);
     return new SeenHost(
         slot.hostId(),
         record.resourceName().toString(),
