@@ -270,7 +270,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
     areGuestsListed = true;
   }
 
-  private void readCluster(GuestScheduler scheduler, ClusterOverview shown) {
+  private void readCluster(GuestScheduler scheduler, ClusterOverview shown) throws IOException {
     Optional<FailoverFacts> before = scheduler.lastSnapshot().map(ClusterSnapshot::facts);
     scheduler.readCluster();
     shown.peers().ifPresent(context.events().incidents()::setPeers);

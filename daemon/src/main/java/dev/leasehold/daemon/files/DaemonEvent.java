@@ -77,11 +77,6 @@ public record DaemonEvent(
     return name.equals(other.text());
   }
 
-  /** Whether a problem of that kind has begun with this event, or has become worse. */
-  public boolean is(ProblemKind kind) {
-    return name.equals(kind.text());
-  }
-
   /** Whether a problem or an incident has ended with this event. */
   public boolean isEnd() {
     return name.equals(RESOLVED) || (isOfIncident() && fact(STAGE).equals(OVER));
