@@ -221,7 +221,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
                 libvirt.watch(),
                 state,
                 cluster.log(),
-                () -> isClosed()),
+                this::isClosed),
             Optional.of(requesting(store, machine, state)),
             site);
     GuestScheduler scheduler = new GuestScheduler(ports);
@@ -239,14 +239,15 @@ public final class FailoverService extends Service implements LeaseListener, Gue
     LibvirtGuestList list =
         new LibvirtGuestList(
             ConfigFiles.LIBVIRT.resolve("qemu"), ConfigFiles.RUNNING_GUESTS, config.localDisks());
-    repeat("libvirt", CHECK_INTERVAL, () -> listGuests(list, shown), context.tasks().newSignal());
+    repeatOrWake(
+        "libvirt", CHECK_INTERVAL, () -> listGuests(list, shown), context.tasks().newSignal());
     if (hasHa) {
       HostOffers offers =
           new HostOffers(ports, scheduler, store.orElseThrow(), config.fenceCommand().isPresent());
       FailoverOutlook checked = outlook.orElseThrow();
       updateFitness();
-      repeat("check", CHECK_INTERVAL, () -> check(checked, scheduler), checkWanted);
-      repeat(
+      repeatOrWake("check", CHECK_INTERVAL, () -> check(checked, scheduler), checkWanted);
+      repeatOrWake(
           "offers",
           CHECK_INTERVAL,
           () -> {
@@ -261,8 +262,8 @@ public final class FailoverService extends Service implements LeaseListener, Gue
           },
           offerWanted);
     }
-    repeat("cluster", POLL_INTERVAL, () -> readCluster(scheduler, shown), readWanted);
-    repeat("guests", POLL_INTERVAL, () -> runRound(scheduler), scheduler.wakeSignal());
+    repeatOrWake("cluster", POLL_INTERVAL, () -> readCluster(scheduler, shown), readWanted);
+    repeatOrWake("guests", POLL_INTERVAL, () -> runRound(scheduler), scheduler.wakeSignal());
   }
 
   private void listGuests(LibvirtGuestList list, ClusterOverview shown) {
@@ -424,7 +425,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
    * Runs a step on a thread of its own once in each period, and also whenever {@code hurry} is
    * raised.
    */
-  private void repeat(String name, Duration period, Step step, Tasks.Signal hurry) {
+  private void repeatOrWake(String name, Duration period, Step step, Tasks.Signal hurry) {
     Threads.start(
         "leasehold-" + name,
         () -> {

@@ -43,8 +43,8 @@ import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Report;
-import dev.leasehold.report.json.Json;
 import java.io.IOException;
+import java.math.BigInteger;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -384,7 +384,7 @@ public final class LibvirtService extends Service {
   private static Report.Host hostOf(HostRecord host) {
     return new Report.Host(
         host.member().hostId(),
-        Json.unsigned(host.member().generation()),
+        new BigInteger(Long.toUnsignedString(host.member().generation())),
         host.name(),
         host.facts().version(),
         host.facts().hasWatchdog(),
