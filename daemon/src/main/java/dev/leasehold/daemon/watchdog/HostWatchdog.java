@@ -20,7 +20,6 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
-import org.junit.jupiter.api.Test;
 
 /**
  * The watchdog of a daemon (docs/decisions/0103-the-guard-owns-the-watchdog.md). The engine sets
