@@ -109,10 +109,11 @@ boot() {
       exec "$@"' bash "$dir" "$(group "$host")" \
     unshare --mount --pid --cgroup --uts --ipc --net --fork --kill-child --propagation private \
     bash -euc '
-      dir=$1 host=$2 share=$3 root=$1/mnt
+      dir=$1 host=$2 share=$3 cache=$4 installer=$5 root=$1/mnt
       hostname "$host"; ip link set lo up
       mount -t overlay overlay -o "lowerdir=$(cat "$dir/tree"),upperdir=$dir/changes,workdir=$dir/work" "$root"
       echo "$host" >"$root/etc/hostname"; mkdir -p "$root/mnt/share"; mount --bind "$share" "$root/mnt/share"
+      mkdir -p "$cache" "$root/mnt/cache"; mount --bind "$cache" "$root/mnt/cache"; install "$installer" "$root/usr/local/bin/install-packages"
       mount -t proc proc "$root/proc"; mount -t sysfs -o ro sysfs "$root/sys"; mount -t cgroup2 cgroup2 "$root/sys/fs/cgroup"
       mount -t tmpfs -o mode=755 tmpfs "$root/run"; mount -t tmpfs -o mode=755 tmpfs "$root/dev"; cd "$root/dev"
       for node in null zero full random urandom tty; do : >$node; mount --bind /dev/$node $node; done
@@ -120,7 +121,7 @@ boot() {
       ln -s pts/ptmx ptmx; ln -s /proc/self/fd fd
       cd "$root"; mkdir -p old; pivot_root . old; umount -l old
       exec env -i container=lab PATH=/usr/sbin:/usr/bin /lib/systemd/systemd --log-target=console' \
-    bash "$dir" "$host" "$LAB/share" </dev/null >"$dir/console" 2>&1 &
+    bash "$dir" "$host" "$LAB/share" "$TREES/start-up-cache" "$here/install-packages.sh" </dev/null >"$dir/console" 2>&1 &
   echo $! >"$dir/pid"
   for _ in $(seq 480); do
     sleep 0.5

@@ -19,7 +19,7 @@ cleanup() {
 trap cleanup EXIT
 
 mkdir -p "$copy"/{testing/lab,packages,classes}
-cp -r "$root"/testing/lab/{debian.sh,mirror.sh,walk} "$copy/testing/lab"
+cp -r "$root"/testing/lab/{debian.sh,install-packages.sh,mirror.sh,walk} "$copy/testing/lab"
 cp "$1"/leasehold*.deb "$copy/packages"
 shift
 properties=()

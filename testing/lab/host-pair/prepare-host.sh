@@ -26,7 +26,7 @@ printf '%s\n' '[Service]' 'ExecStart=/usr/lib/systemd/systemd-socket-proxyd /run
 systemctl daemon-reload
 systemctl start libvirt-proxy.socket
 
-dpkg -i /mnt/share/leasehold*.deb
+install-packages /mnt/share/leasehold*.deb
 printf '%s\n' "host_id = $id" 'io_timeout = 5' 'watchdog_fire_timeout = 10' 'grace_period = 4' 'restart_guests = "none"' \
   'migrate_uri = "qemu+unix:///system?socket=/mnt/share/sockets/{host}"' \
   'migrate_options = "--migrateuri unix:///mnt/share/sockets/memory-{host}"' >>/etc/leasehold/leasehold.conf

@@ -29,5 +29,5 @@ echo "<domain type='qemu'><name>$1</name><memory unit='MiB'>32</memory><features
 END
 
 echo "127.0.1.1 $(hostname)" >>/etc/hosts
-dpkg -i /mnt/share/leasehold*.deb
+install-packages /mnt/share/leasehold*.deb
 printf '%s\n' 'io_timeout = 3' 'watchdog_fire_timeout = 10' 'grace_period = 4' >>/etc/leasehold/leasehold.conf

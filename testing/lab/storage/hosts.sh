@@ -86,7 +86,7 @@ host_run() { container_run "$@"; }
 host_create() {
   "$debian" boot "$1" "$suite" || broken "$1 does not boot"
   connect_container "$1"
-  must "$1" "dpkg -i /mnt/share/lab/*.deb; /mnt/share/lab/configure-host ${1#kvm} $fire_timeout $io_timeout
+  must "$1" "install-packages /mnt/share/lab/*.deb; /mnt/share/lab/configure-host ${1#kvm} $fire_timeout $io_timeout
     /mnt/share/lab/configure-container $fire_timeout $watchdog"
 }
 

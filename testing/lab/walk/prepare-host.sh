@@ -69,7 +69,7 @@ systemctl -q mask --now systemd-machined.service
 case $lock_manager in
 virtlockd) echo 'lock_manager = "lockd"' >>/etc/libvirt/qemu.conf ;;
 leasehold)
-  dpkg -i /mnt/share/packages/*.deb
+  install-packages /mnt/share/packages/*.deb
   conf=/etc/leasehold/leasehold.conf
   if grep -q local_directories $conf; then echo 'local_directories = "/srv/local"' >>$conf; fi
   printf '%s\n' "host_id = $id" "io_timeout = $io_timeout" 'watchdog_fire_timeout = 10' 'grace_period = 4' >>$conf

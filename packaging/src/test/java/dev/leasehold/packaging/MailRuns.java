@@ -24,7 +24,7 @@ class MailRuns {
     try (DebianHost host = DebianHost.boot(directory, "kvm1", "trixie-mail")) {
       host.ok(
           """
-          set -e; dpkg -i /mnt/share/leasehold*.deb
+          set -e; install-packages /mnt/share/leasehold*.deb
           echo '127.0.1.1 kvm1' >>/etc/hosts
           echo 'io_timeout = 3' >>/etc/leasehold/leasehold.conf
           cat /mnt/share/example >>/etc/leasehold/leasehold.conf.private

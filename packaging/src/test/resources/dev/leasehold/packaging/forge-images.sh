@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=sh
 # Installs Leasehold, and creates images on the share that lead to root's files.
-set -e; dpkg -i /mnt/share/leasehold*.deb; install -d -m 777 /mnt/share/images
+set -e; install-packages /mnt/share/leasehold*.deb; install -d -m 777 /mnt/share/images
 printf '%s\n' 'io_timeout = 3' 'watchdog_fire_timeout = 10' 'outage_tolerance = 1' \
   'host_id = 1' >>/etc/leasehold/leasehold.conf
 (umask 077; truncate -s 1M /etc/secret)

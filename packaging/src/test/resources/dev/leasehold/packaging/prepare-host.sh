@@ -11,5 +11,5 @@ echo 'shared_filesystems = [ "/mnt/share/images" ]' >>/etc/libvirt/qemu.conf
 install -d -m 777 /mnt/share/images
 systemctl restart systemd-journald libvirtd
 
-dpkg -i /mnt/share/leasehold*.deb
+install-packages /mnt/share/leasehold*.deb
 printf '%s\n' 'io_timeout = 5' 'restart_reserve = 0' >>/etc/leasehold/leasehold.conf
