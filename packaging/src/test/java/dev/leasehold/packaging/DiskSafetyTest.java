@@ -5,6 +5,7 @@ import static dev.leasehold.packaging.PatternGuest.LAZY_REFCOUNTS;
 import static dev.leasehold.packaging.PatternGuest.PLAIN;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
 import dev.leasehold.testkit.TestScripts;
@@ -66,7 +67,7 @@ class DiskSafetyTest {
     PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "refused", LAZY_REFCOUNTS);
 
     assertThat(guest.refused(kvm2, "virsh start refused"))
-        .contains("is in use by guest refused", "kvm1");
+        .contains(InUse.byGuest("refused"), "kvm1");
 
     guest.write(kvm1);
     guest.destroyAndCheckImage(kvm1);
@@ -80,7 +81,7 @@ class DiskSafetyTest {
     String backup =
         "virsh start --paused backup && virsh checkpoint-create-as backup first"
             + " && virsh destroy backup";
-    assertThat(guest.refused(kvm2, backup)).contains("is in use by guest backup", "kvm1");
+    assertThat(guest.refused(kvm2, backup)).contains(InUse.byGuest("backup"), "kvm1");
 
     guest.write(kvm1);
     guest.destroyAndCheckImage(kvm1);
@@ -125,7 +126,7 @@ class DiskSafetyTest {
     kvm1.until("virsh domstate stays | grep running");
     kvm2.until("virsh domstate stays | grep 'shut off'");
 
-    assertThat(guest.refused(kvm2, "virsh start stays")).contains("is in use by", "kvm1");
+    assertThat(guest.refused(kvm2, "virsh start stays")).contains(InUse.EXCLUSIVELY, "kvm1");
 
     kvm1.until("leasehold status --all | grep 'exclusive.*guest stays'");
     guest.write(kvm1);
@@ -141,7 +142,7 @@ class DiskSafetyTest {
     kvm1.ok("virsh suspend suspended");
 
     assertThat(guest.refused(kvm2, "virsh start suspended"))
-        .contains("is in use by guest suspended", "kvm1");
+        .contains(InUse.byGuest("suspended"), "kvm1");
 
     kvm1.ok("virsh resume suspended");
     guest.write(kvm1);
@@ -159,7 +160,7 @@ class DiskSafetyTest {
         .doesNotContain("error");
 
     assertThat(guest.stateOn(kvm1)).isEqualTo("running");
-    assertThat(guest.refused(kvm2, "virsh start internal")).contains("is in use by");
+    assertThat(guest.refused(kvm2, "virsh start internal")).contains(InUse.EXCLUSIVELY);
     guest.write(kvm1);
     guest.destroyAndCheckImage(kvm1);
   }
@@ -253,7 +254,7 @@ class DiskSafetyTest {
     kvm1.ok(guest.migrationTo("kvm2"));
 
     assertThat(guest.stateOn(kvm2)).isEqualTo("running");
-    assertThat(guest.refused(kvm1, "virsh start rebooted")).contains("is in use by", "kvm2");
+    assertThat(guest.refused(kvm1, "virsh start rebooted")).contains(InUse.EXCLUSIVELY, "kvm2");
     guest.write(kvm2);
     guest.destroyAndCheckImage(kvm2);
   }
@@ -278,7 +279,7 @@ class DiskSafetyTest {
 
     // On its own host a local image is still protected.
     second.define(kvm1, "");
-    assertThat(first.refused(kvm1, "virsh start router2")).contains("is in use by");
+    assertThat(first.refused(kvm1, "virsh start router2")).contains(InUse.EXCLUSIVELY);
     first.write(kvm1);
     second.write(kvm2);
     first.destroyAndCheckImage(kvm1);
@@ -315,7 +316,7 @@ class DiskSafetyTest {
 
     first.write(kvm1);
     second.write(kvm2);
-    assertThat(writer.refused(kvm2, "virsh start template")).contains("is in shared use by");
+    assertThat(writer.refused(kvm2, "virsh start template")).contains(InUse.SHARED);
     assertThat(kvm1.ok("md5sum " + writer.image())).isEqualTo(base);
     assertThat(first.stateOn(kvm1)).isEqualTo("running");
     assertThat(second.stateOn(kvm2)).isEqualTo("running");
@@ -352,7 +353,7 @@ class DiskSafetyTest {
         guest.migrationTo("kvm2")
             + " --copy-storage-all --disks-uri unix://"
             + PatternGuest.newSocket();
-    assertThat(guest.refused(kvm1, migration)).contains("is in use by guest copied");
+    assertThat(guest.refused(kvm1, migration)).contains(InUse.byGuest("copied"));
 
     assertThat(guest.stateOn(kvm1)).isEqualTo("running");
     guest.write(kvm1);

@@ -3,6 +3,7 @@ package dev.leasehold.packaging;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -140,7 +141,7 @@ class LibvirtToolRuns {
     PatternGuest guest = runningOnKvm1("guarded");
 
     String write = GUESTFISH + "--rw -d guarded run : pwrite-device /dev/sda hello 4096";
-    assertThat(guest.refused(kvm2, write)).contains("is in use by guest guarded");
+    assertThat(guest.refused(kvm2, write)).contains(InUse.byGuest("guarded"));
 
     guest.write(kvm1);
     guest.destroyAndCheckImage(kvm1);
@@ -154,7 +155,7 @@ class LibvirtToolRuns {
     guest.write(kvm1);
 
     assertThat(guest.refused(kvm2, VIRT_INSTALL + "--name intruder " + disk))
-        .contains("is in use by guest installed");
+        .contains(InUse.byGuest("installed"));
 
     guest.write(kvm1);
     guest.destroyAndCheckImage(kvm1);

@@ -3,6 +3,7 @@ package dev.leasehold.packaging;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -115,7 +116,7 @@ class RestartsRuns {
       Files.createFile(test.resolve("share").resolve("over"));
       int _ = thief.waitFor();
       assertThat(Files.readString(tries))
-          .contains("is in use by guest web1")
+          .contains(InUse.byGuest("web1"))
           .doesNotContain("Domain 'web1' created");
       assertThat(home.ok("pidof qemu-system-x86_64")).isEqualTo(guest);
       assertThat(home.ok("journalctl --no-pager -u leasehold"))

@@ -6,6 +6,7 @@ import static dev.leasehold.packaging.LibvirtService.awaitRunning;
 import static dev.leasehold.packaging.LibvirtService.awaitState;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Path;
 import java.util.List;
@@ -108,7 +109,7 @@ class SiteRecoveryTest {
             "leasehold run --identity path --lease-dir /srv/nas/leases --disk "
                 + image
                 + ":shared -- true")) {
-      assertThat(kvm1.type(command).out()).as(command).contains("is in use by guest router");
+      assertThat(kvm1.type(command).out()).as(command).contains(InUse.byGuest("router"));
     }
     kvm1.ok(
         """

@@ -4,6 +4,7 @@ package dev.leasehold.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.packaging.DocumentsTest.Block;
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -197,7 +198,7 @@ class TutorialRuns {
     kvm1.until(named);
     Tool.Result third = kvm1.type("virsh start web1");
     assertThat(third.code()).as(third.out()).isNotZero();
-    assertThat(third.out()).contains("is in use by guest web1", "on host kvm2");
+    assertThat(third.out()).contains(InUse.byGuest("web1"), "on host kvm2");
     kvm2.ok("virsh destroy web1");
   }
 }

@@ -35,8 +35,6 @@ import java.util.regex.Pattern;
  * Instant} is a text in ISO 8601, and a {@link Duration} is a number of seconds. Thread-safe.
  */
 public final class Json {
-  private static final JsonMapper MAPPER = newMapper();
-
   private static final DefaultPrettyPrinter INDENTED =
       new DefaultPrettyPrinter(
               Separators.createDefaultInstance()
@@ -48,6 +46,11 @@ public final class Json {
   private static final Pattern LONE_SURROGATE = Pattern.compile("\\p{Cs}");
 
   private Json() {}
+
+  /** Making the mapper takes 45 ms, which a caller of {@link #unsigned} alone need not spend. */
+  private static final class Lazy {
+    static final JsonMapper MAPPER = newMapper();
+  }
 
   private static JsonMapper newMapper() {
     JsonForms forms = new JsonForms();
@@ -84,14 +87,14 @@ public final class Json {
 
   /** Returns a value as indented lines, with a final newline. */
   public static String indented(Object value) {
-    return write(MAPPER.writer(INDENTED), value) + "\n";
+    return write(Lazy.MAPPER.writer(INDENTED), value) + "\n";
   }
 
   /**
    * Returns a value as one line, without a final newline. The line is safe inside an HTML script.
    */
   public static String line(Object value) {
-    return write(MAPPER.writer(), value);
+    return write(Lazy.MAPPER.writer(), value);
   }
 
   private static String write(ObjectWriter writer, Object value) {
@@ -113,7 +116,7 @@ public final class Json {
    */
   public static <T> T parse(String text, Class<T> type) throws IOException {
     try {
-      return Optional.ofNullable(MAPPER.readValue(text, type))
+      return Optional.ofNullable(Lazy.MAPPER.readValue(text, type))
           .orElseThrow(() -> new IOException("the JSON is null"));
     } catch (JsonProcessingException e) {
       throw new IOException(e.getOriginalMessage(), e);
@@ -122,17 +125,17 @@ public final class Json {
 
   /** Loads what is needed to write a type, so that the first write is fast. */
   public static void prepare(Class<?> type) {
-    var _ = MAPPER.writerFor(type);
+    var _ = Lazy.MAPPER.writerFor(type);
   }
 
   /** Returns an empty object, for a document whose members depend on its content. */
   public static ObjectNode object() {
-    return MAPPER.createObjectNode();
+    return Lazy.MAPPER.createObjectNode();
   }
 
   /** Returns a value as the tree that would be written. */
   public static JsonNode tree(Object value) {
-    return MAPPER.valueToTree(value);
+    return Lazy.MAPPER.valueToTree(value);
   }
 
   /** Returns the value of an unsigned 64-bit number, such as a field of an on-disk record. */

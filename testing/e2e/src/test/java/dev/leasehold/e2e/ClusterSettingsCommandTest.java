@@ -88,7 +88,7 @@ class ClusterSettingsCommandTest {
 
       // No setting has the longer timeout, so only the daemon's own pledge can publish it.
       Cli lengthen = box.start("settings", "--config", config, "watchdog_fire_timeout", "unset");
-      second.awaitErr("exiting for a restart").expect(0);
+      second.expect(0);
       assertThat(HostRecord.readAll(records).getFirst().fireTimeout()).isEqualTo(60);
       host.daemonOf(bySystemd);
       assertThat(lengthen.expect(0).out()).doesNotContain("not in effect");

@@ -3,6 +3,8 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.testkit.JsonReader;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
@@ -206,15 +208,9 @@ class DaemonWatchdogTest {
       assertThat(watchdog(box, "joined"))
           .containsEntry("protects", true)
           .containsEntry("armed", 1L);
-      String dir = box.leases().toString();
-      assertThat(
-              box.pollUntil(
-                  out -> out.contains("setting_not_applied"),
-                  "status",
-                  "--json",
-                  "--lease-dir",
-                  dir))
-          .contains("the new watchdog is not in effect, and the daemon still uses " + device);
+      assertThat(box.awaitProblems(ProblemKind.SETTING_NOT_APPLIED))
+          .map(problem -> problem.get(Field.SETTINGS) + "=" + problem.get(Field.VALUE))
+          .anyMatch(setting -> setting.startsWith("watchdog=" + device));
       long before = calls(trace, "WDIOC_KEEPALIVE");
       daemon.await("being fed", () -> calls(trace, "WDIOC_KEEPALIVE") > before);
       assertThat(Files.readString(device)).as("the ordered stop").isEmpty();

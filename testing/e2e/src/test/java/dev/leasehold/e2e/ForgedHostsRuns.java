@@ -10,6 +10,7 @@ import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.testkit.InUse;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
@@ -63,7 +64,7 @@ class ForgedHostsRuns {
       awaitHosts(daemon, outlets, "silent|dead");
 
       assertThat(guest.isAlive()).isTrue();
-      assertThat(host.start("web2", host.process(), disk)).contains("in use by guest web1");
+      assertThat(host.start("web2", host.process(), disk)).contains(InUse.byGuest("web1"));
     }
   }
 

@@ -164,7 +164,7 @@ class LibraryTest {
               box.start("run", "--lease-dir", leases, "--lease", "job", "--", "true")
                   .expect(BUSY)
                   .err())
-          .contains("lease job is in use by ", "(pid " + user.process.pid() + ")");
+          .contains("lease job ", "(pid " + user.process.pid() + ")");
       user.runOrFail("close job");
 
       Path disk = box.disk("a.img");

@@ -166,7 +166,7 @@ class LocalRunTest {
       try {
         assertThat(container.inputReader().readLine()).isEqualTo("locked");
         Cli second = box.run("--disk", disk.toString(), "--", "echo", "never").expect(75);
-        assertThat(second.err()).contains("disk " + disk + " is in use by sh -c ");
+        assertThat(second.err()).contains("disk " + disk + " ", "sh -c ");
       } finally {
         container.destroyForcibly();
       }

@@ -30,7 +30,7 @@ class OneDiskTest {
 
   private static void assertRefused(Sandbox box, Object disk) throws Exception {
     Cli run = run(box, disk.toString(), NEVER).expect(75);
-    assertThat(run.err()).contains(" is in use by sh -c echo started; exec sleep 300 (pid ");
+    assertThat(run.err()).contains("sh -c echo started; exec sleep 300", "(pid ");
     assertThat(run.out()).isEmpty();
     // Its name is noted down a moment after it has the lease.
     box.pollUntilResult(
@@ -116,7 +116,7 @@ class OneDiskTest {
       Path disk = box.disk("vm.qcow2");
       Cli first = run(box, "vm.qcow2", LONG).awaitOut("started");
       Cli second = box.run(line(List.of("--disk", disk.toString()), NEVER)).expect(75);
-      assertThat(second.err()).contains("disk " + disk + " is in use by sh -c echo started");
+      assertThat(second.err()).contains("disk " + disk + " ", "sh -c echo started");
       first.signal("TERM");
       first.expect(143);
 

@@ -4,7 +4,11 @@ package dev.leasehold.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.daemon.files.JournalFile;
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.Slow;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -66,7 +70,7 @@ class RestartedDaemonTest {
             "" + its,
             "--lease-dir",
             "" + box.leases());
-        assertThat(two.start("web1", two.process(), its)).contains("in use by guest web1");
+        assertThat(two.start("web1", two.process(), its)).contains(InUse.byGuest("web1"));
       }
       assertThat(two.addLease("web1", two.process(), element, "web")).contains("in use");
       assertThat(daemon.err()).doesNotContain("words that this one does not know");
@@ -74,7 +78,7 @@ class RestartedDaemonTest {
       // What it gives up is free.
       assertThat(one.pause("web1", guest, disk)).isEmpty();
       assertThat(two.start("web2", two.process(), disk)).isEmpty();
-      assertThat(two.start("web2", two.process(), plugged)).contains("in use by guest web1");
+      assertThat(two.start("web2", two.process(), plugged)).contains(InUse.byGuest("web1"));
     }
   }
 
@@ -97,22 +101,20 @@ class RestartedDaemonTest {
       daemon = killedAndStarted(host, daemon);
       assertThat(daemon.err()).contains("watchdog_fire_timeout stays 90 s");
       assertThat(fireTimeoutOf(box)).isEqualTo("90");
-      String[] status = {"status", "--no-wait", "--lease-dir", "" + box.leases()};
-      assertThat(box.pollUntil(out -> out.contains("the new host_id"), status))
-          .contains(
-              "the new watchdog_fire_timeout is not in effect, and the daemon still uses 90;",
-              "the new io_timeout is not in effect, and the daemon still uses 5;",
-              "the new host_id is not in effect, and the daemon still uses 1;",
-              "the new host_name is not in effect");
+      assertThat(box.awaitProblems(ProblemKind.SETTING_NOT_APPLIED, 4))
+          .map(problem -> problem.get(Field.SETTINGS) + "=" + problem.get(Field.VALUE))
+          .contains("watchdog_fire_timeout=90", "io_timeout=5", "host_id=1")
+          .anyMatch(setting -> setting.startsWith("host_name="));
 
       guest.destroyForcibly().waitFor();
       daemon.signal("TERM");
       daemon.code();
       host.daemon();
       assertThat(fireTimeoutOf(box)).isEqualTo("30");
-      Cli applied = box.start(status);
-      applied.code();
-      assertThat(applied.out()).doesNotContain("not in effect");
+      String applied =
+          box.query("status", "--json", "--no-wait", "--lease-dir", "" + box.leases()).out();
+      assertThat(applied).isNotBlank();
+      assertThat(Sandbox.problemsIn(applied, ProblemKind.SETTING_NOT_APPLIED)).isEmpty();
     }
   }
 
@@ -149,8 +151,7 @@ class RestartedDaemonTest {
         assertThat(box.pollUntil(out -> out.contains("is valid again"), status))
             .contains("the configuration is valid again: restart the daemon");
         daemon = killedAndStarted(host, daemon);
-        assertThat(box.pollUntil(out -> out.contains("runs without http"), status))
-            .contains(address);
+        awaitNoHttp(box, address);
       }
       daemon.awaitErr("event=resolved problem=service_unavailable");
 
@@ -171,9 +172,14 @@ class RestartedDaemonTest {
       GuestHost host = host(box);
       host.daemon("--metrics-listen", address);
       assertThat(host.start("web1", host.process(), box.disk("a.img"))).isEmpty();
-      String[] status = {"status", "--lease-dir", "" + box.leases()};
-      assertThat(box.pollUntil(out -> out.contains("runs without http"), status)).contains(address);
+      awaitNoHttp(box, address);
     }
+  }
+
+  private static void awaitNoHttp(Sandbox box, String address) throws Exception {
+    Problem problem = box.awaitProblems(ProblemKind.SERVICE_UNAVAILABLE).getFirst();
+    assertThat(problem.get(Field.SERVICE)).startsWith("http");
+    assertThat(problem.cause()).contains(address);
   }
 
   /** Somebody wants to begin from scratch, and forgets the guest. */
@@ -246,8 +252,8 @@ class RestartedDaemonTest {
       assertThat(daemon.err()).contains("Who has leases was read from " + box.leases());
       assertThat(two.start("web1", two.process(), disk))
           .as(daemon.err())
-          .contains("in use by guest web1");
-      assertThat(two.start("web1", two.process(), shared)).contains("in shared use by guest web1");
+          .contains(InUse.byGuest("web1"));
+      assertThat(two.start("web1", two.process(), shared)).contains(InUse.sharedByGuest("web1"));
 
       // What it gives up is free, and so is everything when it ends.
       assertThat(one.pause("web1", guest, disk)).isEmpty();

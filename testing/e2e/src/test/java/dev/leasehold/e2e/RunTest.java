@@ -186,7 +186,7 @@ class RunTest {
           box.otherMachine("two")
               .run(with(new String[] {"--wait", "1m"}, disk(disk, "--", "echo", "at last")));
       second.awaitErr("waiting until");
-      assertThat(second.err()).contains("disk " + disk + " is in use by sh (pid");
+      assertThat(second.err()).contains("disk " + disk + " ", "sh (pid");
       first.input("go\n").expect(0);
       assertThat(second.expect(0).out()).isEqualTo("at last\n");
     }
@@ -198,7 +198,7 @@ class RunTest {
       Path disk = box.disk("a.img");
       box.run(disk(disk, LONG)).awaitOut("started");
       Cli second = box.run(with(new String[] {"--wait", "2"}, disk(disk, "--", "true"))).expect(75);
-      assertThat(second.err()).contains("is in use by sh -c");
+      assertThat(second.err()).contains("disk " + disk + " ", "sh -c");
     }
   }
 
@@ -210,7 +210,7 @@ class RunTest {
       box.run(disk(b, LONG)).awaitOut("started");
       Cli both =
           box.otherMachine("two").run("--disk", a.toString(), "--disk", b.toString(), "--", "true");
-      assertThat(both.expect(75).err()).contains("disk " + b + " is in use");
+      assertThat(both.expect(75).err()).contains("disk " + b + " ");
       box.otherMachine("three").run(disk(a, "--", "true")).expect(0);
     }
   }

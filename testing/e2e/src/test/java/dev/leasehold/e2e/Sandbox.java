@@ -3,11 +3,15 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.daemon.files.NotedHolders;
 import dev.leasehold.linux.Account;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.report.json.Json;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.wire.WireCommand;
 import dev.leasehold.sanlock.wire.WireDisk;
@@ -16,6 +20,7 @@ import dev.leasehold.testkit.JvmCommand;
 import dev.leasehold.testkit.LateAnswers;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -273,6 +278,33 @@ final class Sandbox implements AutoCloseable {
       }
     }
     return last.get();
+  }
+
+  /** Waits until {@code status --json} has a problem of this kind, and returns all of that kind. */
+  List<Problem> awaitProblems(ProblemKind kind) throws IOException, InterruptedException {
+    return awaitProblems(kind, 1);
+  }
+
+  /** Like {@link #awaitProblems(ProblemKind)}, but waits for at least so many problems. */
+  List<Problem> awaitProblems(ProblemKind kind, int count)
+      throws IOException, InterruptedException {
+    String[] status = {"status", "--json", "--no-wait", "--lease-dir", leases().toString()};
+    return problemsIn(pollUntil(out -> problemsIn(out, kind).size() >= count, status), kind);
+  }
+
+  /**
+   * Returns the problems of one kind in the output of {@code status --json}, which may be empty.
+   */
+  static List<Problem> problemsIn(String status, ProblemKind kind) {
+    try {
+      return status.isBlank()
+          ? List.of()
+          : Json.parse(status, StatusDocument.class).problems().stream()
+              .filter(problem -> problem.kind() == kind)
+              .toList();
+    } catch (IOException e) {
+      throw new UncheckedIOException(status, e);
+    }
   }
 
   /**

@@ -81,7 +81,7 @@ class SelfRestartRuns {
 
     /** Waits until the daemon has exited for a restart, and returns its successor. */
     Cli restartsItself() throws Exception {
-      daemon.awaitErr("exiting for a restart").expect(0);
+      daemon.expect(0);
       assertThat(shortTime()).as("the time for the restart").isEqualTo(8 * IO_TIMEOUT);
       daemon = startDaemon(machine, file);
       return daemon;

@@ -9,6 +9,7 @@ import dev.leasehold.console.disk.Disk;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
 import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
@@ -80,7 +81,7 @@ class StatusOutputsTest {
       String link =
           Files.createSymbolicLink(box.directory().resolve("link"), box.leases()).toString();
       blind.pollUntil(
-          it -> it.contains("in use by guest web1"), "why", "" + disk, "--lease-dir", link);
+          it -> it.contains(InUse.byGuest("web1")), "why", "" + disk, "--lease-dir", link);
       blind.pollUntil(
           it -> it.startsWith("guest web1 runs"), "why", "web1", "--lease-dir", host.leases());
 
@@ -146,7 +147,7 @@ class StatusOutputsTest {
       assertThat(all.assertAllShow(message, 1, true, "why " + other, "check"))
           .startsWith("protected, but ");
       assertThat(host.start("db2", host.process(), other)).contains("no space left");
-      all.ask("why " + disk, "is in use by guest web1").expect(1);
+      all.ask("why " + disk, InUse.byGuest("web1")).expect(1);
     }
   }
 

@@ -5,6 +5,7 @@ import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.interop.Programs;
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -101,7 +102,7 @@ class FrozenStorageTest {
         .allSatisfy(
             it -> assertThat(it).containsPattern(age).doesNotContain("__LIBVIRT__DISKS__", "GEN"));
     assertThat(said.get(0)).containsPattern("\nweb1 +active +laba");
-    assertThat(said.get(1)).contains("is in use by guest web1");
+    assertThat(said.get(1)).contains(InUse.byGuest("web1"));
     assertThat(said.get(2)).containsPattern("\nlaba \\(here\\) +alive ");
     assertThat(said.get(3)).contains("it is not certain that db2 is free");
   }

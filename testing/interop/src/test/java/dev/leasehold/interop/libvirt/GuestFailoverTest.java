@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.interop.Programs;
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -115,7 +116,8 @@ class GuestFailoverTest {
     virsh(lab, "b", "start net");
     lab.define(Map.of("DOMUUID", uuid.toString(), "LEASE_XML", disk), "a", "net");
     assertThat(lab.start("a", "net").failed().output())
-        .contains("disk nbd://" + NBD_SERVER + ":10809/net is in use by guest net", "on host labb");
+        .contains(
+            "disk nbd://" + NBD_SERVER + ":10809/net " + InUse.byGuest("net"), "on host labb");
     lab.run("migrate", "b", "net").succeeded();
     assertThat(lab.query("b", "why", "net").output()).contains("guest net runs on host laba");
   }
@@ -142,7 +144,7 @@ class GuestFailoverTest {
     assertThat(lab.query("a", "check").output())
         .contains("4 of 5 HA guests would fail over")
         .contains("guest held on laba would not fail over: its failover is paused");
-    assertThat(lab.start("b", "stalled").failed().output()).contains("is in use by");
+    assertThat(lab.start("b", "stalled").failed().output()).contains(InUse.EXCLUSIVELY);
     virsh(
         lab, "a", "snapshot-create-as snap --disk-only --no-metadata --diskspec vda,file=" + newer);
     virsh(lab, "a", "attach-disk snap " + plugged + " vdb --live");

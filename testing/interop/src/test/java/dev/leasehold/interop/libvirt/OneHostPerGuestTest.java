@@ -4,6 +4,7 @@ package dev.leasehold.interop.libvirt;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.libvirt.client.Virsh;
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
@@ -112,7 +113,7 @@ class OneHostPerGuestTest {
 
     lab.run("stop-svc", "a", "virtlockd", "CONT").succeeded();
     lab.awaitEvent("a", "lease_restored");
-    assertThat(lab.start("b", "rival").failed().output()).contains("is in use by", "laba");
+    assertThat(lab.start("b", "rival").failed().output()).contains(InUse.EXCLUSIVELY, "laba");
     assertThat(lab.state("a", "web")).isEqualTo("running");
     lab.sh("b", "virsh undefine rival");
   }

@@ -3,6 +3,7 @@ package dev.leasehold.interop.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import org.junit.jupiter.api.AfterAll;
@@ -65,7 +66,7 @@ class OrdinaryDayTest {
     libvirtAsks(day, true);
     day.lab().awaitLog("a", "ran without the lease of disk");
     awaitStatus(day, "a", "protected");
-    assertThat(day.lab().start("b", "old").failed().output()).contains("is in use by guest old");
+    assertThat(day.lab().start("b", "old").failed().output()).contains(InUse.byGuest("old"));
     day.awaitWrites("a", "old");
   }
 

@@ -3,6 +3,7 @@ package dev.leasehold.interop.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -53,7 +54,7 @@ class RemediesTest {
     assertThat(lab.start("b", "other").failed().output()).contains("is the same as " + disk);
 
     type("b", command(refusal, "leasehold guests linked --xml [|] virsh define \\S+")).succeeded();
-    assertThat(lab.start("b", "linked").failed().output()).contains("is in use by guest linked");
+    assertThat(lab.start("b", "linked").failed().output()).contains(InUse.byGuest("linked"));
     assertThat(cluster.processes("linked")).containsExactly("a");
   }
 

@@ -4,6 +4,7 @@ package dev.leasehold.interop.libvirt;
 import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -129,7 +130,7 @@ class SameDataLabTest {
     day.start("a", "snap");
     lab.virsh("a", snapshot("snap", newer)).succeeded();
     assertThat(lab.start("b", "snap").failed().output())
-        .contains("resource busy: disk " + older + " is in shared use by guest snap ");
+        .contains("resource busy: disk " + older + " " + InUse.sharedByGuest("snap") + " ");
     // The host is gone as by a power cut.
     day.killDaemon("a");
     lab.on("a", "sh", "-c", "kill -KILL $(cat /run/libvirt/qemu/snap.pid)").succeeded();

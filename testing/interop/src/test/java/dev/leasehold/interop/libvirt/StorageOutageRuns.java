@@ -5,6 +5,7 @@ import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.interop.Programs;
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
 import java.time.Duration;
 import java.util.HashMap;
@@ -172,7 +173,7 @@ class StorageOutageRuns {
     assertThat(processes(lab)).isEqualTo(before);
     assertThat(lab.log("b")).contains("event=storage_outage").doesNotContain("event=lease_lost");
     lab.define("b", "mail", "/var/lib/libvirt/images/mail.raw");
-    assertThat(lab.start("b", "mail").failed().output()).contains("is in use by guest mail");
+    assertThat(lab.start("b", "mail").failed().output()).contains(InUse.byGuest("mail"));
   }
 
   private static void withoutNetwork(LibvirtLab lab) {
