@@ -23,6 +23,20 @@ class ProblemTextTest {
   }
 
   @Test
+  void aDefinitionThatIsNotKeptCostsTheFailover() {
+    Problem problem =
+        ProblemKind.DEFINITION_NOT_KEPT
+            .problem()
+            .with(Field.GUEST, "web1")
+            .with(Field.STORE, "/srv/leases")
+            .because("CAUSE");
+
+    assertThat(ProblemText.message(problem))
+        .startsWith("guest web1 would not fail over")
+        .endsWith("/srv/leases: CAUSE");
+  }
+
+  @Test
   void anUnavailableServiceIsNamedWithItsCause() {
     Problem problem =
         ProblemKind.SERVICE_UNAVAILABLE.problem().with(Field.SERVICE, "http").because("CAUSE");

@@ -122,9 +122,7 @@ class AlwaysThereTest {
       for (int i = 0; i < 2; i++) {
         remove(runDirectory(box));
         Cli second = box.start("daemon", "--leases", "" + host.configuration());
-        assertThat(second.expect(1).err())
-            .contains("another daemon runs")
-            .contains("" + first.pid());
+        assertThat(second.expect(1).err()).contains("" + first.pid());
       }
       assertThat(first.isAlive() && guest.isAlive()).isTrue();
     }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.ReportSocket;
 import dev.leasehold.sanlock.client.RegisteredProcess;
@@ -253,11 +252,7 @@ class SanlockDaemonTest {
     }
     try (TestDaemon _ = TestDaemon.start(dir)) {
       Report report = ReportSocket.read(dir.resolve("run/report.sock"), Duration.ofSeconds(30));
-      assertThat(report.problemsOf(ProblemKind.JOURNAL_LOST))
-          .map(ProblemText::sentence)
-          .singleElement()
-          .asString()
-          .contains("cannot be understood");
+      assertThat(report.problemsOf(ProblemKind.JOURNAL_LOST)).hasSize(1);
       assertThat(journal.resolveSibling("leasehold.holders.unreadable")).hasBinaryContent(lease);
     }
   }

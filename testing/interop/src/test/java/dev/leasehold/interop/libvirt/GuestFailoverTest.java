@@ -286,10 +286,15 @@ class GuestFailoverTest {
   private static void hostileVariables(LibvirtLab lab) {
     lab.on("a", "truncate", "-s", "200M", VARIABLES).succeeded();
     lab.awaitLog("a", "ofa_VARS.fd: it has more than 128 MiB");
-    await(() -> lab.leasehold("a", "status").output().contains("guest ofa would not fail over"));
+    await(() -> isDefinitionNotKept(lab, "ofa"));
     String repair = "echo boot order >%1$s; truncate -s 128K %1$s".formatted(VARIABLES);
     lab.on("a", "sh", "-ec", repair).succeeded();
-    await(() -> !lab.leasehold("a", "status").output().contains("guest ofa would not fail over"));
+    await(() -> !isDefinitionNotKept(lab, "ofa"));
+  }
+
+  private static boolean isDefinitionNotKept(LibvirtLab lab, String guest) {
+    return HaCluster.problems(lab.queryJson("a", "status"), "definition_not_kept", "guest")
+        .contains(guest);
   }
 
   /** The guests run on without a key, and fail over later with one that they did not start with. */

@@ -57,10 +57,9 @@ class OrdinaryDayTest {
             "a",
             "the guest without leases",
             () ->
-                day.lab()
-                    .query("a", "status")
-                    .output()
-                    .contains("guest old runs here without leases"));
+                HaCluster.problems(
+                        day.lab().queryJson("a", "status"), "guest_without_leases", "guest")
+                    .contains("old"));
     awaitStatus(day, "a", "NOT PROTECTED: ");
     assertThat(day.lab().query("a", "status", "--monitor").failed().output()).contains("CRITICAL");
     libvirtAsks(day, true);
