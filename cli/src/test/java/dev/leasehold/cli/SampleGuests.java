@@ -4,6 +4,7 @@ package dev.leasehold.cli;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.RunId;
 import dev.leasehold.lease.Member;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -33,7 +34,18 @@ public final class SampleGuests {
     return GuestRecord.of(
         GuestRecord.Traits.of(uuid, name, 1, List.of("/" + name)),
         new GuestRecord.Run(
-            "m1", "kvm1", new Member(1, 1), true, 60, 42, NOW, NOW, false, GuestRecord.End.NONE),
+            "m1",
+            "kvm1",
+            new Member(1, 1),
+            true,
+            60,
+            RunId.ofPid(42),
+            NOW,
+            NOW,
+            false,
+            GuestRecord.End.NONE,
+            Optional.empty(),
+            false),
         List.of(leases));
   }
 

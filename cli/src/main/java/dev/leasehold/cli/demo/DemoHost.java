@@ -27,6 +27,7 @@ import dev.leasehold.ha.control.RecordedLeases;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.RunId;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.linux.Scripts;
@@ -237,11 +238,13 @@ final class DemoHost implements AutoCloseable {
             clusterWatch.member().orElseThrow(),
             true,
             WATCHDOG,
-            pid,
+            RunId.ofPid(pid),
             now,
             now,
             false,
-            GuestRecord.End.NONE),
+            GuestRecord.End.NONE,
+            Optional.empty(),
+            false),
         RecordedLeases.heldBy(pid, clusterWatch.ownLeases()));
   }
 

@@ -16,6 +16,7 @@ import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
+import dev.leasehold.ha.record.Bulletin;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.Verdicts;
@@ -45,7 +46,9 @@ class KeyCommandTest {
         false,
         Verdicts.NONE,
         List.of(keys),
-        Optional.empty());
+        Optional.empty(),
+        List.of(),
+        Bulletin.EMPTY);
   }
 
   private static HostRecord member(long hostId, String host, String... keys) {

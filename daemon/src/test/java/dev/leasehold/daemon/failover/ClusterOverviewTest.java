@@ -7,6 +7,7 @@ import dev.leasehold.cluster.Liveness;
 import dev.leasehold.ha.control.Decision;
 import dev.leasehold.ha.control.GuestReason;
 import dev.leasehold.ha.control.GuestState;
+import dev.leasehold.ha.record.Bulletin;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.MemoryCapacity;
@@ -67,6 +68,8 @@ class ClusterOverviewTest {
         false,
         Verdicts.NONE,
         List.of(),
-        Optional.of(OUTDATED));
+        Optional.of(OUTDATED),
+        List.of(),
+        Bulletin.EMPTY);
   }
 }

@@ -78,13 +78,7 @@ final class AutostartRules {
         || found.leases().hasEndedUnrecorded()) {
       return found.leases().wasUsedElsewhere() ? BootDecision.MOVED : BootDecision.STARTS;
     }
-    boolean mayBeStoppedOnPurpose =
-        found.isTakenInHand()
-            || (end == End.NONE
-                && view.note()
-                    .endingOf(record.run().id())
-                    .filter(it -> it.cause() != GuestNote.Cause.LEASES_LOST)
-                    .isPresent());
+    boolean mayBeStoppedOnPurpose = found.isTakenInHand() || view.note().hasUnrecordedEnd(record);
     return RecordedLeases.seemsLost(record, hosts) && !mayBeStoppedOnPurpose
         ? BootDecision.LOST
         : BootDecision.LATER;

@@ -147,7 +147,7 @@ final class ClusterReader {
             stored.policies(),
             member -> !hosts.get().liveness(member).isGone(),
             ports.settings().restarts()::rank,
-            ports.clock().wallTime());
+            ports.now());
     // A large cluster keeps its costly forecast for as long as it keeps the offers, unless a guest
     // or a policy has changed, or a pause has ended.
     ClusterSnapshot.Forecast forecast =

@@ -99,6 +99,14 @@ public record ClusterSnapshot(
   }
 
   /**
+   * Returns the host of a guest if it has missed a renewal, and it is known when such hosts lose
+   * their leases.
+   */
+  Optional<Member> overdueOwner(GuestRecord guest) {
+    return freeAt.isEmpty() ? Optional.empty() : RecordedLeases.overdueOwner(guest, hosts);
+  }
+
+  /**
    * Whether the host that has written a guest's firmware state may yet record a newer state. That
    * is so until the host is dead, and again once it is back.
    */
@@ -108,5 +116,13 @@ public record ClusterSnapshot(
         record.isOf(version.machine(), version.run())
             && !RecordedLeases.liveness(record, hosts).isGone();
     return !hosts.liveness(version.member()).isGone() || holdsLeases || isAlive(version.machine());
+  }
+
+  /**
+   * Returns the recorded version of a guest's firmware state, if its host may yet record a newer
+   * one.
+   */
+  Optional<FirmwareVersion> unsavedFirmware(GuestRecord record) {
+    return record.firmware().filter(it -> !it.isFinal() && mayRecordFirmware(record));
   }
 }

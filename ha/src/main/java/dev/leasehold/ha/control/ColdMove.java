@@ -169,7 +169,7 @@ final class ColdMove extends MoveAttempt {
         RECORDED,
         () ->
             move.readRecord()
-                .filter(it -> isOfRun(move, it) && it.destination().equals(Optional.of(host)))
+                .filter(it -> move.isOfRun(it) && it.destination().equals(Optional.of(host)))
                 .isPresent())) {
       return move.process().isEmpty()
           ? end(Code.ENDED_IN_MOVE.of(name, move.here()))
@@ -227,7 +227,7 @@ final class ColdMove extends MoveAttempt {
         && move.await(
             "another host to start " + name,
             COLD_START,
-            () -> wantedRun().filter(it -> isOfRun(move, it)).isEmpty())) {
+            () -> wantedRun().filter(move::isOfRun).isEmpty())) {
       Optional<GuestRecord> next = wantedRun();
       if (next.isEmpty()) {
         break;

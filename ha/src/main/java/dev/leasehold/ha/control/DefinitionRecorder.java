@@ -60,11 +60,7 @@ final class DefinitionRecorder {
   /** Whether a guest has not run, and this host defines it or keeps its record. */
   boolean isConcernedWith(Optional<GuestRecord> record) {
     return record.filter(GuestRecord::hasRun).isEmpty()
-        && (isDefined() || record.filter(it -> it.isListed() && isOwn(it)).isPresent());
-  }
-
-  private boolean isOwn(GuestRecord record) {
-    return record.run().machine().equals(ports.settings().machine());
+        && (isDefined() || record.filter(it -> it.isListed() && ports.ranHere(it)).isPresent());
   }
 
   /** Brings the record up to date. What cannot be done now is left to the next call. */
@@ -85,7 +81,7 @@ final class DefinitionRecorder {
         ports
             .definitions()
             .find(ledger.uuid(), name.get())
-            .filter(it -> !leftovers.has(ports.settings().machine(), it))
+            .filter(it -> !leftovers.has(ports.machine(), it))
             .filter(it -> !isNameTaken(it, snapshot.get()));
     Optional<GuestRecord> listed = known.filter(GuestRecord::isListed);
     if (defined.isPresent()
@@ -98,7 +94,7 @@ final class DefinitionRecorder {
       return;
     }
     Member me = snapshot.get().hosts().me();
-    if (listed.isPresent() && !isOwn(listed.get())) {
+    if (listed.isPresent() && !ports.ranHere(listed.get())) {
       if (defined.isPresent() && agreesWith(listed.get(), defined.get(), me)) {
         compared = Optional.of(new Inputs(known, version));
       }
@@ -124,7 +120,7 @@ final class DefinitionRecorder {
    */
   private boolean agreesWith(GuestRecord other, Definition.Local defined, Member me)
       throws IOException {
-    String here = ports.settings().name();
+    String here = ports.hostName();
     if (!other.guest().disks().containsAll(defined.disks())) {
       objectTo(
           other,
@@ -174,7 +170,7 @@ final class DefinitionRecorder {
   }
 
   private GuestRecord deleted(GuestRecord record) {
-    Instant now = ports.clock().wallTime();
+    Instant now = ports.now();
     GuestRecord.Traits guest = record.guest();
     return record.with(guest.defined(guest.name(), guest.definition().deletedSince(now)));
   }

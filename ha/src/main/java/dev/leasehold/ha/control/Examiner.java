@@ -32,17 +32,23 @@ record Examiner(Ports ports, GuestLedger ledger) {
       if (e instanceof RuntimeException bug) {
         ports.reportBug("the examination of guest " + ledger.uuid(), bug);
       }
-      return new Examination(
-          at,
-          ports.nanos(),
-          stopped.or(ledger::record),
-          Examination.RecordFile.READ,
-          Examination.Policies.DEFAULT,
-          LeaseEvidence.NONE,
-          false,
-          Optional.empty(),
-          Optional.of(Reason.of(e)));
+      return withoutLeases(
+          at, stopped.or(ledger::record), Examination.RecordFile.READ, Optional.of(Reason.of(e)));
     }
+  }
+
+  private Examination withoutLeases(
+      long at, Optional<GuestRecord> record, Examination.RecordFile file, Optional<String> fault) {
+    return new Examination(
+        at,
+        ports.nanos(),
+        record,
+        file,
+        Examination.Policies.DEFAULT,
+        LeaseEvidence.NONE,
+        false,
+        Optional.empty(),
+        fault);
   }
 
   private Examination ofOutage(GuestRecord run, MembershipView hosts, long at) throws IOException {
@@ -77,23 +83,14 @@ record Examiner(Ports ports, GuestLedger ledger) {
               : Examination.RecordFile.MISSING;
     }
     if (stored.isEmpty()) {
-      return new Examination(
-          at,
-          ports.nanos(),
-          stored,
-          file,
-          Examination.Policies.DEFAULT,
-          LeaseEvidence.NONE,
-          false,
-          Optional.empty(),
-          Optional.empty());
+      return withoutLeases(at, stored, file, Optional.empty());
     }
     GuestRecord record = stored.get();
     Examination.Policies policies =
         new Examination.Policies(
             store.policy(record.uuid().toString()),
             store.policy(record.run().machine()),
-            store.policy(ports.settings().machine()));
+            store.policy(ports.machine()));
     LeaseEvidence leases = LeaseEvidence.read(record, hosts, ports.cluster());
     boolean mayHaveMigrated =
         !leases.coversAll(record)
@@ -139,39 +136,30 @@ record Examiner(Ports ports, GuestLedger ledger) {
         record.arrivedAt(
             run,
             found.get().leases(),
-            ports.definitions().find(record.uuid(), record.guest().name()).filter(_ -> isHere),
+            ports.definitionOf(record).filter(_ -> isHere),
             Home.next(record, run.machine(), run.host(), false, ports.store()::policiesOfMove)));
   }
 
   /** See {@link Examination#isTakenInHand}. */
   private boolean isTakenInHand(GuestRecord record) throws IOException {
-    if (!record.run().machine().equals(ports.settings().machine())
+    if (!ports.ranHere(record)
         || !record.wantsFailover()
         || record.run().end() == End.DRAINED
         || record.run().end() == End.MIGRATED
         || record.run().isArrival()
-        || record
-            .leftovers()
-            .wasRemoved(
-                record.run().machine(),
-                ports.definitions().find(record.uuid(), record.guest().name()))) {
+        || record.leftovers().wasRemoved(ports.machine(), ports.definitionOf(record))) {
       return false;
     }
     List<String> now = definedDisks(record).orElse(List.of());
     return !now.equals(record.guest().disks())
-        && ports
-            .definitions()
-            .disksDefinedIn(ledger.archive())
-            .filter(then -> !then.equals(now))
-            .isPresent();
+        && !ports.definitions().disksDefinedIn(ledger.archive()).orElse(now).equals(now);
   }
 
   /** Returns the disks of this host's definition; empty unless it has the recorded name. */
   private Optional<List<String>> definedDisks(GuestRecord record) {
     String name = record.guest().name();
     return ports
-        .definitions()
-        .find(record.uuid(), name)
+        .definitionOf(record)
         .filter(it -> it.name().equals(name))
         .map(Definition.Local::disks);
   }

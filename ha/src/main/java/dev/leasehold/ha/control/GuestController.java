@@ -8,6 +8,7 @@ import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecord.Run;
 import dev.leasehold.ha.record.GuestRecord.Traits;
 import dev.leasehold.lease.Member;
+import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.ondisk.ShellWord;
@@ -46,9 +47,9 @@ final class GuestController {
   private final UUID uuid;
   private final Ports ports;
   private final ClusterReader cluster;
-  private final Supplier<GuestView.Host> host;
-  private final Runnable wake;
-  private final Runnable observe;
+
+  private final Shared shared;
+
   private final GuestLedger ledger;
   private final RunRecorder runs;
   private final StopRecorder stops;
@@ -121,9 +122,7 @@ final class GuestController {
     this.uuid = uuid;
     this.ports = shared.ports();
     this.cluster = shared.cluster();
-    this.host = shared.host();
-    this.wake = shared.wake();
-    this.observe = shared.observe();
+    this.shared = shared;
     this.ledger = new GuestLedger(uuid, note, ports, this::markDirtyAndWake);
     this.runs = new RunRecorder(ports, ledger, cluster, shared.slots());
     this.stops = new StopRecorder(ports, ledger, cluster, runs, shared.slots());
@@ -220,14 +219,9 @@ final class GuestController {
    * failover.
    */
   boolean startsAtBoot() {
+    Optional<Member> ranAs = record().filter(ports::ranHere).map(it -> it.run().member());
     return note().autostart().isPresent()
-        || record()
-            .map(GuestRecord::run)
-            .filter(
-                it ->
-                    it.machine().equals(ports.settings().machine())
-                        && !ports.cluster().member().equals(Optional.of(it.member())))
-            .isPresent();
+        || (ranAs.isPresent() && !ranAs.equals(ports.cluster().member()));
   }
 
   Optional<GuestProcess> process() {
@@ -255,19 +249,7 @@ final class GuestController {
 
   /** Returns what is wrong with the record of the guest's process. */
   Stream<RecordProblem> problems() {
-    return observed.process().stream()
-        .flatMap(
-            running -> {
-              String name = running.guest().name();
-              return Stream.concat(
-                  runs.fault().stream(),
-                  Stream.of(runs.leftOut())
-                      .filter(it -> !it.isEmpty())
-                      .map(
-                          it ->
-                              new RecordProblem(
-                                  RecordProblem.Kind.INCOMPLETE, name, String.join("; ", it))));
-            });
+    return observed.process().stream().flatMap(it -> runs.problemsOf(it.guest()));
   }
 
   /** Makes this controller decide again in the next round. */
@@ -277,7 +259,7 @@ final class GuestController {
 
   private void markDirtyAndWake() {
     markDirty();
-    wake.run();
+    shared.wake().run();
   }
 
   // ---- the scheduler's side: observations ----
@@ -333,12 +315,8 @@ final class GuestController {
 
   private void reportArrival(Arrival arrived) {
     String name = arrived.guest().name();
-    String message =
-        "guest %s has migrated %sto host %s"
-            .formatted(
-                name,
-                arrived.from().map(it -> "from host " + it + " ").orElse(""),
-                ports.settings().name());
+    String from = arrived.from().map(it -> "from host " + it + " ").orElse("");
+    String message = "guest %s has migrated %sto host %s".formatted(name, from, ports.hostName());
     GuestEvent event =
         GuestEvent.of(GuestEvent.Kind.MOVED, uuid, name, message).with("how", "live");
     ports.daemon().report(arrived.from().map(it -> event.with("from", it)).orElse(event));
@@ -364,16 +342,10 @@ final class GuestController {
             .filter(it -> it.at().isEmpty() && it.cause() != GuestNote.Cause.OPEN)
             .map(GuestNote.Ending::cause)
             .orElseGet(() -> causeOf(exit.last(), losses));
-    ledger.change(
-        it ->
-            it.withEnding(
-                Optional.of(
-                    new GuestNote.Ending(
-                        guest.name(),
-                        exit.last().id(),
-                        cause,
-                        Optional.of(exit.last().disks()),
-                        Optional.of(exit.at())))));
+    Optional<List<String>> disks = Optional.of(exit.last().disks());
+    GuestNote.Ending ending =
+        new GuestNote.Ending(guest.name(), exit.last().id(), cause, disks, Optional.of(exit.at()));
+    ledger.change(it -> it.withEnding(Optional.of(ending)));
   }
 
   private GuestNote.Cause causeOf(GuestProcess exited, List<StoreLoss> losses) {
@@ -411,11 +383,8 @@ final class GuestController {
     Optional<GuestProcess> stopped =
         observed
             .process()
-            .filter(
-                it ->
-                    !it.isSuspended()
-                        && !it.isStarting()
-                        && heldByPid.containsKey(it.guest().pid()));
+            .filter(it -> !it.isSuspended() && !it.isStarting())
+            .filter(it -> heldByPid.containsKey(it.guest().pid()));
     if (stopped.isEmpty()
         || runs.written(stopped.get().guest().pid())
             .filter(GuestRecord::wantsFailover)
@@ -423,13 +392,13 @@ final class GuestController {
       return;
     }
     Guest guest = stopped.get().guest();
-    Instant now = ports.clock().wallTime();
+    Instant now = ports.now();
     GuestRecord run =
         GuestRecord.of(
             Traits.of(uuid, guest.name(), 0, stopped.get().disks()),
             new Run(
-                ports.settings().machine(),
-                ports.settings().name(),
+                ports.machine(),
+                ports.hostName(),
                 member,
                 false,
                 0,
@@ -438,7 +407,8 @@ final class GuestController {
                 now,
                 false,
                 End.STORE_LOST,
-                Optional.empty()),
+                Optional.empty(),
+                false),
             stopped.get().neededForRestart(heldByPid.getOrDefault(guest.pid(), List.of())));
     GuestNote.Outage outage = new GuestNote.Outage(run, stopped.get().images(images));
     ledger.change(it -> it.withOutage(Optional.of(outage)));
@@ -516,6 +486,7 @@ final class GuestController {
   /** Whether the next decision may differ only because time passes. */
   private boolean isTimeDependent(Decision next, Optional<ClusterSnapshot> snapshot) {
     GuestNote note = note();
+    Optional<GuestRecord> unstopped = record().filter(it -> it.run().end() != End.ON_PURPOSE);
     return next.downtime().isPresent()
         || next.reason() == GuestReason.RUNS_UNRECORDED
         || next.reason() == GuestReason.MIGRATION_UNRECORDED
@@ -524,40 +495,28 @@ final class GuestController {
         || examination.filter(it -> it.hasFailed() && it.record().equals(record())).isPresent()
         || note.restart().isPresent()
         || note.ending().filter(it -> it.cause() == GuestNote.Cause.OPEN).isPresent()
-        || snapshot
-            .filter(it -> !it.freeAt().isEmpty())
-            .flatMap(
-                it ->
-                    record()
-                        .filter(run -> run.run().end() != End.ON_PURPOSE)
-                        .flatMap(run -> RecordedLeases.overdueOwner(run, it.hosts())))
-            .isPresent();
+        || snapshot.flatMap(it -> unstopped.flatMap(it::overdueOwner)).isPresent();
   }
 
   private void askWhyEnded() {
     Optional<GuestNote.Ending> open =
         note().ending().filter(it -> it.cause() == GuestNote.Cause.OPEN);
-    Optional<GuestNote.Cause> cause =
-        open.flatMap(it -> ports.processes().endingOf(new Guest(uuid, it.name(), it.run().pid())))
-            .map(
-                it ->
-                    switch (it) {
-                      case INTENDED -> GuestNote.Cause.ON_PURPOSE;
-                      case START_FAILED ->
-                          note().isRescue(open.orElseThrow().run())
-                              ? GuestNote.Cause.CRASHED
-                              : GuestNote.Cause.ON_PURPOSE;
-                      case MIGRATED -> GuestNote.Cause.MIGRATED;
-                      case CRASHED -> GuestNote.Cause.CRASHED;
-                      case UNKNOWN -> GuestNote.Cause.UNKNOWN;
-                    });
-    cause.ifPresent(
-        known ->
-            ledger.change(
-                it ->
-                    it.ending().equals(open)
-                        ? it.withEnding(open.map(ending -> ending.because(known)))
-                        : it));
+    Optional<GuestWatch.Ending> answer =
+        open.flatMap(it -> ports.processes().endingOf(new Guest(uuid, it.name(), it.run().pid())));
+    if (answer.isEmpty()) {
+      return;
+    }
+    boolean isRescue = note().isRescue(open.orElseThrow().run());
+    GuestNote.Cause cause =
+        switch (answer.get()) {
+          case INTENDED -> GuestNote.Cause.ON_PURPOSE;
+          case START_FAILED -> isRescue ? GuestNote.Cause.CRASHED : GuestNote.Cause.ON_PURPOSE;
+          case MIGRATED -> GuestNote.Cause.MIGRATED;
+          case CRASHED -> GuestNote.Cause.CRASHED;
+          case UNKNOWN -> GuestNote.Cause.UNKNOWN;
+        };
+    Optional<GuestNote.Ending> known = open.map(it -> it.because(cause));
+    ledger.change(it -> it.ending().equals(open) ? it.withEnding(known) : it);
   }
 
   private boolean hasRecordToKeep() {
@@ -623,16 +582,9 @@ final class GuestController {
     decided = Optional.of(new Decided(next, record));
     if (last.filter(it -> it.state() != next.state()).isPresent() && listed.isPresent()) {
       String message = next.message(ports.daemon()::shown);
-      ports
-          .daemon()
-          .log(
-              System.Logger.Level.INFO,
-              "guest %s: %s -> %s%s"
-                  .formatted(
-                      record.orElse(listed.get()).guest().name(),
-                      last.get().state().displayName(),
-                      next.state().displayName(),
-                      message.isEmpty() ? "" : ": " + message));
+      String name = record.orElse(listed.get()).guest().name();
+      String change = last.get().state().displayName() + " -> " + next.state().displayName();
+      ports.info("guest %s: %s%s".formatted(name, change, message.isEmpty() ? "" : ": " + message));
     }
     Optional<GuestRecord> lost = next.downtime().flatMap(Downtime::lost);
     Optional<GuestRecord> wasLost = last.flatMap(Decision::downtime).flatMap(Downtime::lost);
@@ -701,12 +653,9 @@ final class GuestController {
     if (e instanceof RuntimeException bug) {
       ports.reportBug("the controller of guest " + name(), bug);
     } else {
-      ports
-          .daemon()
-          .log(
-              System.Logger.Level.DEBUG,
-              "the controller of guest %s has failed, and tries again: %s"
-                  .formatted(name(), Reason.of(e)));
+      ports.debug(
+          "the controller of guest %s has failed, and tries again: %s"
+              .formatted(name(), Reason.of(e)));
     }
   }
 
@@ -748,14 +697,9 @@ final class GuestController {
   }
 
   private void examine(GuestView view) {
-    examination =
-        Optional.of(
-            examiner.examine(
-                view.note()
-                    .outage()
-                    .filter(_ -> view.process().isEmpty())
-                    .map(GuestNote.Outage::run),
-                view.cluster().orElseThrow().hosts()));
+    Optional<GuestRecord> stopped =
+        view.note().outage().filter(_ -> view.process().isEmpty()).map(GuestNote.Outage::run);
+    examination = Optional.of(examiner.examine(stopped, view.cluster().orElseThrow().hosts()));
   }
 
   /**
@@ -764,17 +708,13 @@ final class GuestController {
    */
   private Optional<Examination> confirm(GuestView view, Decision chosen) {
     examine(view);
+    GuestView.Attempts tried = view.progress().attempts();
     GuestView.Progress progress =
         new GuestView.Progress(
-            Optional.of(chosen),
-            Action.NONE,
-            GuestView.Comparison.NOT_DUE,
-            true,
-            false,
-            view.progress().attempts());
+            Optional.of(chosen), Action.NONE, GuestView.Comparison.NOT_DUE, true, false, tried);
     GuestView fresh =
         new GuestView(
-            host.get(),
+            shared.host().get(),
             view.cluster(),
             record(),
             view.process(),
@@ -792,12 +732,9 @@ final class GuestController {
   private void askForFencing(GuestView view, Decision chosen) {
     if (confirm(view, chosen).isPresent()) {
       ClusterSnapshot snapshot = view.cluster().orElseThrow();
+      Map<Member, Long> freeAt = snapshot.freeAt();
       RecordedLeases.overdueOwner(view.record().orElseThrow(), snapshot.hosts())
-          .ifPresent(
-              owner ->
-                  ports
-                      .daemon()
-                      .wantFencing(owner, snapshot.freeAt().getOrDefault(owner, ports.nanos())));
+          .ifPresent(it -> ports.daemon().wantFencing(it, freeAt.getOrDefault(it, ports.nanos())));
     }
   }
 
@@ -906,7 +843,7 @@ final class GuestController {
     Optional<String> failure =
         starter.autostart(due).map(error -> gate.takeRefusal().orElse(error));
     // A start that the daemon's own exit has ended is left to the next daemon.
-    if (failure.isEmpty() || !host.get().isRetired()) {
+    if (failure.isEmpty() || !shared.host().get().isRetired()) {
       ledger.change(it -> it.withAutostart(Optional.empty()));
       failure.ifPresent(cause -> reportNotAutostarted(due, cause));
     }
@@ -916,13 +853,9 @@ final class GuestController {
     Optional<GuestNote.Autostart> due = note().autostart();
     ledger.change(it -> it.withAutostart(Optional.empty()));
     if (verdict == AutostartRules.BootDecision.MOVED && due.isPresent()) {
-      reportNotAutostarted(
-          due.get(),
-          record()
-              .map(this::describeLocation)
-              .orElse(
-                  "its record, which names its last host, cannot be read; see \"leasehold"
-                      + " status\""));
+      String unknown =
+          "its record, which names its last host, cannot be read; see \"leasehold status\"";
+      reportNotAutostarted(due.get(), record().map(this::describeLocation).orElse(unknown));
     }
   }
 
@@ -933,27 +866,19 @@ final class GuestController {
           + " start "
           + ShellWord.of(record.guest().name());
     }
-    return run.machine().equals(ports.settings().machine())
+    return ports.ranHere(record)
         ? "another host has had one of its disks since; see \"leasehold why\""
         : "it has been on host %s since %s"
             .formatted(run.host(), ports.daemon().shown(run.since()));
   }
 
   private void reportNotAutostarted(GuestNote.Autostart due, String cause) {
-    GuestEvent event =
-        GuestEvent.of(
-            GuestEvent.Kind.AUTOSTART_SKIPPED,
-            uuid,
-            due.name(),
-            "guest %s has autostart enabled, but was not started here: %s"
-                .formatted(due.name(), cause));
+    String message =
+        "guest %s has autostart enabled, but was not started here: %s".formatted(due.name(), cause);
+    GuestEvent event = GuestEvent.of(GuestEvent.Kind.AUTOSTART_SKIPPED, uuid, due.name(), message);
     Optional<String> elsewhere =
         record()
-            .filter(
-                it ->
-                    !it.isForgotten()
-                        && it.run().end() == End.NONE
-                        && !it.run().machine().equals(ports.settings().machine()))
+            .filter(it -> !it.isForgotten() && it.run().end() == End.NONE && !ports.ranHere(it))
             .map(it -> it.run().host());
     ports.daemon().report(elsewhere.map(it -> event.with("host", it)).orElse(event));
   }
@@ -963,7 +888,7 @@ final class GuestController {
   /** Notes the end of the guest's last process now, if the scheduler has not seen it yet. */
   void catchUpBefore(Guest next) {
     if (observed.process().filter(it -> it.guest().pid() != next.pid()).isPresent()) {
-      observe.run();
+      shared.observe().run();
     }
   }
 

@@ -246,16 +246,6 @@ final class GuestLedger {
 
   /** Changes the note. If this host's disk is full, only this daemon knows of the change. */
   void change(UnaryOperator<GuestNote> change) {
-    try {
-      changeOrFail(change);
-    } catch (IOException e) {
-      ports.warn(
-          "%s cannot be written: %s"
-              .formatted(ports.notes().lasting().describe(uuid.toString()), Reason.of(e)));
-    }
-  }
-
-  private void changeOrFail(UnaryOperator<GuestNote> change) throws IOException {
     boolean isNews = false;
     try {
       synchronized (this) {
@@ -268,6 +258,10 @@ final class GuestLedger {
           storedNote = next;
         }
       }
+    } catch (IOException e) {
+      ports.warn(
+          "%s cannot be written: %s"
+              .formatted(ports.notes().lasting().describe(uuid.toString()), Reason.of(e)));
     } finally {
       if (isNews) {
         changed.run();

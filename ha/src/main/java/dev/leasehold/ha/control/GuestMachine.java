@@ -47,7 +47,7 @@ import java.util.Set;
  * of the guest. {@link RestartRules} is the handler for a guest that is lost, and {@link
  * AutostartRules} for a guest that is to be started at boot.
  */
-final class GuestMachine {
+record GuestMachine(GuestView view) {
   /**
    * How long after its join a host waits for libvirt to say why a guest has ended. Afterwards the
    * cause is recorded as unknown, because the other hosts would restart it once {@link
@@ -60,12 +60,6 @@ final class GuestMachine {
    * unknown if its end is recorded promptly.
    */
   private static final Duration EXIT_GRACE = Duration.ofSeconds(5);
-
-  private final GuestView view;
-
-  private GuestMachine(GuestView view) {
-    this.view = view;
-  }
 
   /** Decides the next state of a guest, and what this host is to do for it. */
   static Decision decide(GuestView view) {
@@ -157,18 +151,14 @@ final class GuestMachine {
   }
 
   private boolean lacksAutostart(GuestView.LocalProcess process) {
+    Definition known =
+        process.written().map(it -> it.guest().definition()).orElse(Definition.UNKNOWN);
     return view.host().mayStart()
         && !process.isStarting()
         && !view.progress().hasEnabledAutostart()
-        && process
-            .written()
-            .map(it -> it.guest().definition())
-            .filter(
-                it ->
-                    it.autostart()
-                        && !it.hasAutostartThere()
-                        && it.presence() == Definition.Presence.DEFINED)
-            .isPresent();
+        && known.autostart()
+        && !known.hasAutostartThere()
+        && known.presence() == Definition.Presence.DEFINED;
   }
 
   /** The guest has no process here, but this host may have the task to start it. */
@@ -254,12 +244,7 @@ final class GuestMachine {
 
   /** Whether the recorded process has exited here, although its leases were not lost. */
   private boolean hasUnrecordedEnd(GuestRecord record) {
-    return record.run().end() == End.NONE
-        && view.isFromThisMachine(record)
-        && view.note()
-            .endingOf(record.run().id())
-            .filter(it -> it.cause() != GuestNote.Cause.LEASES_LOST)
-            .isPresent();
+    return view.isFromThisMachine(record) && view.note().hasUnrecordedEnd(record);
   }
 
   /**

@@ -109,6 +109,15 @@ public record GuestNote(
     return ending.filter(it -> it.run().matches(run));
   }
 
+  /**
+   * Whether a recorded run of this host has exited although its leases were not lost, and its
+   * record does not say so yet.
+   */
+  boolean hasUnrecordedEnd(GuestRecord record) {
+    return record.run().end() == End.NONE
+        && endingOf(record.run().id()).filter(it -> it.cause() != Cause.LEASES_LOST).isPresent();
+  }
+
   boolean isCopy(int pid) {
     return copy.equals(Optional.of(pid));
   }

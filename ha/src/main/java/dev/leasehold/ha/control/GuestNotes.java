@@ -89,18 +89,12 @@ public record GuestNotes(Records lasting, Records untilBoot) {
 
   private static Fields lasting(GuestNote note) {
     Fields fields = new Fields();
-    note.ending()
-        .ifPresent(
-            it -> {
-              fields
-                  .put("name", it.name())
-                  .put("pid", it.run().pid())
-                  .put("pid_start", it.run().startTicks())
-                  .put("cause", it.cause())
-                  .putAll("ended", it.at().stream().toList());
-              it.disks()
-                  .ifPresent(disks -> fields.put("disks", disks.size()).putAll("disk", disks));
-            });
+    if (note.ending().isPresent()) {
+      GuestNote.Ending ending = note.ending().get();
+      ending.run().putInto(fields.put("name", ending.name()));
+      fields.put("cause", ending.cause()).putAll("ended", ending.at().stream().toList());
+      ending.disks().ifPresent(disks -> fields.put("disks", disks.size()).putAll("disk", disks));
+    }
     note.outage().ifPresent(it -> fields.put("outage", text(it.run())).put("images", it.images()));
     return fields;
   }
@@ -108,13 +102,13 @@ public record GuestNotes(Records lasting, Records untilBoot) {
   private static Fields untilBoot(GuestNote note) {
     Fields fields = new Fields();
     note.restart().ifPresent(it -> fields.put("restart", text(it)));
-    note.autostart()
-        .ifPresent(
-            it ->
-                fields
-                    .put("autostart", it.name())
-                    .put("once", it.isOnce())
-                    .put("leases", it.needsLeases()));
+    if (note.autostart().isPresent()) {
+      GuestNote.Autostart due = note.autostart().get();
+      fields
+          .put("autostart", due.name())
+          .put("once", due.isOnce())
+          .put("leases", due.needsLeases());
+    }
     note.rescue()
         .ifPresent(it -> fields.put("rescue", it.pid()).put("rescue_start", it.startTicks()));
     note.copy().ifPresent(it -> fields.put("copy", it));
@@ -125,41 +119,32 @@ public record GuestNotes(Records lasting, Records untilBoot) {
       throws DamagedRecordException {
     GuestNote note = before;
     if (fields.find("cause").isPresent()) {
-      note =
-          note.withEnding(
-              Optional.of(
-                  new GuestNote.Ending(
-                      fields.text("name"),
-                      RunId.in(fields),
-                      fields.get("cause", GuestNote.Cause::valueOf),
-                      fields.find("disks").map(_ -> fields.all("disk")),
-                      fields.find("ended", StoredTime::parse))));
+      GuestNote.Ending ending =
+          new GuestNote.Ending(
+              fields.text("name"),
+              RunId.in(fields),
+              fields.get("cause", GuestNote.Cause::valueOf),
+              fields.find("disks").map(_ -> fields.all("disk")),
+              fields.find("ended", StoredTime::parse));
+      note = note.withEnding(Optional.of(ending));
     }
     if (fields.find("outage").isPresent()) {
-      note =
-          note.withOutage(
-              Optional.of(
-                  new GuestNote.Outage(record(fields.text("outage")), fields.text("images"))));
+      GuestRecord run = record(fields.text("outage"));
+      note = note.withOutage(Optional.of(new GuestNote.Outage(run, fields.text("images"))));
     }
     if (fields.find("restart").isPresent()) {
       note = note.withRestart(Optional.of(record(fields.text("restart"))));
     }
     if (fields.find("autostart").isPresent()) {
-      note =
-          note.withAutostart(
-              Optional.of(
-                  new GuestNote.Autostart(
-                      fields.text("autostart"),
-                      fields.get("once", Boolean::parseBoolean),
-                      fields.get("leases", Boolean::parseBoolean))));
+      String name = fields.text("autostart");
+      boolean isOnce = fields.get("once", Boolean::parseBoolean);
+      boolean needsLeases = fields.get("leases", Boolean::parseBoolean);
+      note = note.withAutostart(Optional.of(new GuestNote.Autostart(name, isOnce, needsLeases)));
     }
     if (fields.find("rescue").isPresent()) {
-      note =
-          note.withRescue(
-              Optional.of(
-                  new RunId(
-                      fields.get("rescue", Integer::parseInt),
-                      fields.get("rescue_start", Long::parseLong))));
+      int pid = fields.get("rescue", Integer::parseInt);
+      long startTicks = fields.get("rescue_start", Long::parseLong);
+      note = note.withRescue(Optional.of(new RunId(pid, startTicks)));
     }
     return note.withCopy(fields.find("copy", Integer::parseInt));
   }

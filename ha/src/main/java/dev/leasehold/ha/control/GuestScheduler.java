@@ -189,7 +189,7 @@ public final class GuestScheduler {
     return new GuestView.Host(
         ports.settings(),
         ports.nanos(),
-        ports.clock().wallTime(),
+        ports.now(),
         ports.cluster().member(),
         ports.daemon().fireTimeout(),
         ports.daemon().obstacle(),
@@ -206,7 +206,7 @@ public final class GuestScheduler {
    * Blocks on storage.
    */
   public void readCluster() throws IOException {
-    boolean isUrgent = isAnyWaiting || desk.isBusy();
+    boolean isUrgent = isAnyWaiting();
     if (isReadWanted) {
       isReadWanted = false;
       isUrgent = true;
@@ -253,7 +253,7 @@ public final class GuestScheduler {
       desk.serve(mayHaveNews);
     } catch (IOException e) {
       // Failover does not depend on this, and the command that waits says that it has no reply.
-      ports.daemon().log(System.Logger.Level.DEBUG, "requests are not served: " + Reason.of(e));
+      ports.debug("requests are not served: " + Reason.of(e));
     }
   }
 
@@ -274,9 +274,9 @@ public final class GuestScheduler {
 
   private void tidy() {
     try {
-      ports.store().tidy(ports.settings().machine());
+      ports.store().tidy(ports.machine());
     } catch (IOException e) {
-      ports.daemon().log(System.Logger.Level.DEBUG, "old records are kept: " + Reason.of(e));
+      ports.debug("old records are kept: " + Reason.of(e));
     }
   }
 
@@ -314,8 +314,8 @@ public final class GuestScheduler {
       try {
         guest.step(host, snapshot, definitions, queue);
       } catch (RuntimeException e) {
-        guest.pauseAfterFailure(
-            e); // A fault in the record of one guest must not hold up the other guests.
+        // A fault in the record of one guest must not hold up the other guests.
+        guest.pauseAfterFailure(e);
       }
     }
     isAnyWaiting =
@@ -452,7 +452,7 @@ public final class GuestScheduler {
     return controllers.values().stream()
         .flatMap(it -> it.record().stream())
         .filter(it -> RecordedLeases.mayHold(it, missing.resource().toString(), hosts))
-        .filter(it -> me.filter(own -> it.isUnderHostId(ports.settings().machine(), own)).isEmpty())
+        .filter(it -> me.filter(own -> it.isUnderHostId(ports.machine(), own)).isEmpty())
         .findFirst()
         .map(
             it ->
@@ -536,21 +536,16 @@ public final class GuestScheduler {
 
   /** Returns the guests that have a record, with their states. */
   public List<Status> status() {
-    Optional<ClusterSnapshot> snapshot = cluster.last();
+    Optional<ClusterSnapshot> snapshot = cluster.last().filter(_ -> ports.records().isPresent());
     List<Status> all = new ArrayList<>();
     for (GuestController guest : controllers.values()) {
-      guest
-          .shown()
-          .ifPresent(
-              shown -> {
-                GuestRecord record = shown.record();
-                boolean hasHa =
-                    ports.records().isPresent()
-                        && snapshot
-                            .filter(it -> it.hasHa(record.uuid(), record.guest().autostart()))
-                            .isPresent();
-                all.add(new Status(record, shown.decision(), hasHa));
-              });
+      Optional<GuestController.Shown> shown = guest.shown();
+      if (shown.isPresent()) {
+        GuestRecord record = shown.get().record();
+        boolean hasHa =
+            snapshot.filter(it -> it.hasHa(record.uuid(), record.guest().autostart())).isPresent();
+        all.add(new Status(record, shown.get().decision(), hasHa));
+      }
     }
     return all;
   }
@@ -565,22 +560,16 @@ public final class GuestScheduler {
 
   /** Whether failover takes care of a guest of this host. */
   public boolean failsOver(UUID guest, String name) {
-    return ports.records().isPresent()
-        && Optional.ofNullable(controllers.get(guest))
-            .flatMap(GuestController::wasWanted)
-            .orElseGet(
-                () -> {
-                  boolean autostart =
-                      ports
-                          .definitions()
-                          .find(guest, name)
-                          .filter(Definition.Local::hasAutostart)
-                          .isPresent();
-                  return cluster
-                      .last()
-                      .map(it -> it.hasHa(guest, autostart))
-                      .orElse(ports.settings().restarts().wants(autostart));
-                });
+    Optional<Boolean> recorded =
+        Optional.ofNullable(controllers.get(guest)).flatMap(GuestController::wasWanted);
+    return ports.records().isPresent() && recorded.orElseGet(() -> hasHa(guest, name));
+  }
+
+  private boolean hasHa(UUID guest, String name) {
+    boolean autostart =
+        ports.definitions().find(guest, name).filter(Definition.Local::hasAutostart).isPresent();
+    boolean byDefault = ports.settings().restarts().wants(autostart);
+    return cluster.last().map(it -> it.hasHa(guest, autostart)).orElse(byDefault);
   }
 
   /** Whether a guest has ended here whose record does not say so yet. */

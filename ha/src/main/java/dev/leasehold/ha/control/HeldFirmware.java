@@ -53,9 +53,7 @@ final class HeldFirmware {
       files.close();
     } else {
       hold(run, files);
-      held =
-          Optional.of(
-              new Held(run, files, stored.filter(it -> !it.isOf(ports.settings().machine(), run))));
+      held = Optional.of(new Held(run, files, stored.filter(it -> !it.isOf(ports.machine(), run))));
     }
   }
 
@@ -102,7 +100,7 @@ final class HeldFirmware {
     if (held.isEmpty() || record.firmware().isEmpty()) {
       return false;
     }
-    String machine = ports.settings().machine();
+    String machine = ports.machine();
     FirmwareVersion version = record.firmware().get();
     return version.isOf(machine, held.get().run())
         ? !version.isFinal()

@@ -154,20 +154,18 @@ final class Job {
 
   /** Starts the task of an operation. */
   void run(Operation operation) {
-    String host = ports().settings().name();
-    ports()
-        .actions()
-        .execute(
-            () -> {
-              try {
-                end(operation, operation.carryOut());
-              } catch (IOException e) {
-                end(operation, Optional.of(Code.FAULT.of(host, Reason.of(e))));
-              } catch (RuntimeException e) {
-                ports().reportBug("the request for guest " + operation.name(), e);
-                end(operation, Optional.of(Code.FAULT.of(host, Reason.of(e))));
-              }
-            });
+    ports().actions().execute(() -> carryOut(operation));
+  }
+
+  private void carryOut(Operation operation) {
+    try {
+      end(operation, operation.carryOut());
+    } catch (IOException | RuntimeException e) {
+      if (e instanceof RuntimeException bug) {
+        ports().reportBug("the request for guest " + operation.name(), bug);
+      }
+      end(operation, Optional.of(Code.FAULT.of(ports().hostName(), Reason.of(e))));
+    }
   }
 
   /**
@@ -188,8 +186,7 @@ final class Job {
   synchronized void giveUpHanging() {
     for (Operation operation : operations) {
       if (operation.hangs()) {
-        String host = ports().settings().name();
-        end(operation, Optional.of(Code.HANGS.of(operation.name(), host)));
+        end(operation, Optional.of(Code.HANGS.of(operation.name(), ports().hostName())));
       }
     }
   }
@@ -207,7 +204,7 @@ final class Job {
   synchronized void add(RequestOutcome outcome) {
     if (!outcomes.contains(outcome)) {
       outcomes.add(outcome);
-      ports().daemon().log(System.Logger.Level.INFO, outcome.message().replace('\n', ' '));
+      ports().info(outcome.message().replace('\n', ' '));
     }
     saveIfPossible();
   }

@@ -42,7 +42,7 @@ final class LeftoverRemoval {
   }
 
   private Optional<Instant> leftover(Optional<GuestRecord> record) {
-    return record.map(it -> it.leftovers().byMachine().get(ports.settings().machine()));
+    return record.map(it -> it.leftovers().byMachine().get(ports.machine()));
   }
 
   /** Whether the record names a leftover on this host that this daemon has yet to deal with. */
@@ -74,16 +74,13 @@ final class LeftoverRemoval {
    * on libvirt.
    */
   void run() throws IOException {
-    String machine = ports.settings().machine();
+    String machine = ports.machine();
     Optional<GuestRecord> record = ledger.read().filter(it -> it.hasLeft(machine));
     if (record.isEmpty()) {
       return;
     }
     Optional<Definition.Local> left =
-        ports
-            .definitions()
-            .find(ledger.uuid(), record.get().guest().name())
-            .filter(it -> record.get().leftovers().has(machine, it));
+        ports.definitionOf(record.get()).filter(it -> record.get().leftovers().has(machine, it));
     if (left.isEmpty() || (begin(left.get()) && remove(left.get(), record.get()))) {
       synchronized (this) {
         handled = leftover(record);
@@ -100,17 +97,11 @@ final class LeftoverRemoval {
   }
 
   private boolean remove(Definition.Local left, GuestRecord record) {
-    String moved =
-        "guest %s %s host %s"
-            .formatted(
-                left.name(),
-                record.isDeleted() ? "was deleted on" : "has moved to",
-                record.run().host());
+    String how = record.isDeleted() ? "was deleted on" : "has moved to";
+    String moved = "guest %s %s host %s".formatted(left.name(), how, record.run().host());
     try {
       ports.starts().undefine(ledger.uuid(), left);
-      ports
-          .daemon()
-          .log(System.Logger.Level.INFO, moved + ", so its definition here was put aside");
+      ports.info(moved + ", so its definition here was put aside");
       return true;
     } catch (IOException e) {
       pauseAfterFailure(moved + ", but its definition stays here: " + Reason.of(e));

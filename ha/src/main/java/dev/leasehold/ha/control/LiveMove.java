@@ -351,18 +351,17 @@ final class LiveMove extends MoveAttempt {
                 host + " to record " + name,
                 DESTINATION_STEP,
                 () ->
-                    move.readRecord().filter(it -> !isOfRun(move, it) || hasEnded(it)).isPresent());
+                    move.readRecord().filter(it -> !move.isOfRun(it) || hasEnded(it)).isPresent());
     Optional<GuestRecord> next = move.readRecord().filter(_ -> isRecorded);
     if (next.filter(this::showsDeath).isPresent()) {
       return end(died());
     }
-    if (next.filter(
-            it -> isOfRun(move, it) ? hasEnded(it) : !it.run().host().equalsIgnoreCase(host))
+    if (next.filter(it -> move.isOfRun(it) ? hasEnded(it) : !it.run().host().equalsIgnoreCase(host))
         .isPresent()) {
       return end(Code.ENDED_IN_MOVE.of(name, move.here()));
     }
     Optional<Boolean> hasProcess = stateOn(host).map(DomainState::hasProcess);
-    boolean isRecordedThere = next.filter(it -> !isOfRun(move, it)).isPresent();
+    boolean isRecordedThere = next.filter(it -> !move.isOfRun(it)).isPresent();
     boolean wasStopped = next.filter(it -> it.run().end() == End.ON_PURPOSE).isPresent();
     if (hasProcess.equals(Optional.of(false)) && isRecordedThere && !wasStopped) {
       return end(died());

@@ -79,11 +79,7 @@ final class Move extends Operation {
   @Override
   Fields fields() {
     Fields fields =
-        new Fields()
-            .put("guest", uuid)
-            .put("name", guest.name())
-            .put("pid", run.pid())
-            .put("pid_start", run.startTicks())
+        run.putInto(new Fields().put("guest", uuid).put("name", guest.name()))
             .put("memory", memory);
     attempt.ifPresent(
         it -> fields.putItems(it instanceof LiveMove ? "live" : "cold", List.of(it.fields())));
@@ -182,6 +178,11 @@ final class Move extends Operation {
     return ports.processes().find(guest).filter(it -> it.id().matches(run));
   }
 
+  /** Whether a record is that of the process which is to move. */
+  boolean isOfRun(GuestRecord record) {
+    return record.isOf(ports.machine(), run);
+  }
+
   // ---- the course of a move ----
 
   @Override
@@ -246,7 +247,7 @@ final class Move extends Operation {
     return switch (step) {
       case MovePlan.Stay stay -> stays(stay.cause());
       case MovePlan.Migrate plan -> {
-        Optional<GuestRecord> own = readRecord().filter(it -> MoveAttempt.isOfRun(this, it));
+        Optional<GuestRecord> own = readRecord().filter(this::isOfRun);
         yield make(new LiveMove(this, plan, process.get(), own));
       }
       case MovePlan.MoveCold plan -> make(new ColdMove(this, plan, process.get()));

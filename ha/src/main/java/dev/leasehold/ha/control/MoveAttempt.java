@@ -115,7 +115,7 @@ abstract sealed class MoveAttempt permits ColdMove, LiveMove {
   final boolean showsDeath(GuestRecord record) {
     End end = record.run().end();
     return isRecorded
-        && !isOfRun(move, record)
+        && !move.isOfRun(record)
         && (end == End.CRASHED
             || end == End.UNKNOWN
             || record.run().isArrival()
@@ -129,17 +129,9 @@ abstract sealed class MoveAttempt permits ColdMove, LiveMove {
     return Code.DIED_ON_ARRIVAL.of(name, host);
   }
 
-  /** Whether a record is that of the process which a move takes away. */
-  static boolean isOfRun(Move move, GuestRecord record) {
-    return record.isOf(move.ports.settings().machine(), move.run);
-  }
-
   /** Returns a host's offer to take guests; empty unless that host is alive and has HA. */
   static Optional<GuestStore.Offer> offerOf(Move move, String host) {
-    return move.job.desk().cluster().last().stream()
-        .flatMap(it -> it.liveFacts().liveOffers().stream())
-        .filter(it -> it.host().equalsIgnoreCase(host))
-        .findFirst();
+    return move.job.desk().cluster().last().flatMap(it -> it.liveFacts().liveOfferOf(host));
   }
 
   /** Returns the guest's persistent definition on this host. */
@@ -161,7 +153,7 @@ abstract sealed class MoveAttempt permits ColdMove, LiveMove {
   /** Removes the definition that the guest has left here, or warns that it stays. */
   final void removeDefinition() throws IOException {
     // The daemon takes a guest for deleted if the host in its record does not define it.
-    String machine = move.ports.settings().machine();
+    String machine = move.ports.machine();
     if (!move.await(
         "the new record of " + name,
         Operation.RECORDED,

@@ -120,7 +120,7 @@ record MovePlanner(Operation operation) {
   private MovePlan.Choices choices(FailoverFacts facts, Optional<String> target, Set<String> failed)
       throws IOException {
     Request request = operation.job.request();
-    String machine = operation.ports.settings().machine();
+    String machine = operation.ports.machine();
     MovePlan.Way way =
         request.has(Request.Flag.RESTART)
             ? MovePlan.Way.COLD
@@ -167,15 +167,12 @@ record MovePlanner(Operation operation) {
   /** Returns for each host name the MiB of the moved guests that no record counts there. */
   private Map<String, Long> promisedMemory() {
     Map<String, Long> promised = new HashMap<>();
-    Stream.concat(operation.job.operations().stream(), operation.job.desk().unfinished())
+    Stream<Move> unfinished =
+        operation.job.desk().unfinished().filter(Move.class::isInstance).map(Move.class::cast);
+    Stream.concat(operation.job.moves(), unfinished)
         .distinct()
         .filter(it -> !it.equals(operation))
-        .forEach(
-            it -> {
-              if (it instanceof Move move) {
-                move.addPromisedMemory(promised);
-              }
-            });
+        .forEach(it -> it.addPromisedMemory(promised));
     return promised;
   }
 

@@ -74,7 +74,9 @@ abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Remedy
   abstract Optional<RequestOutcome> carryOut() throws IOException;
 
   /** Returns the name of the guest, for messages. */
-  abstract String name();
+  String name() {
+    return controller().name();
+  }
 
   /** Returns what the next daemon needs, beside the phase, to resume this operation. */
   Fields fields() {
@@ -199,6 +201,6 @@ abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Remedy
   }
 
   final String here() {
-    return ports.settings().name();
+    return ports.hostName();
   }
 }

@@ -129,7 +129,7 @@ final class OverrideCheck {
    */
   private boolean hasOutlivedRun() {
     Run run = record.run();
-    if (run.machine().equals(ports.settings().machine())) {
+    if (ports.ranHere(record)) {
       return !ports.processes().isAlive(record.uuid(), run.pid());
     }
     return snapshot

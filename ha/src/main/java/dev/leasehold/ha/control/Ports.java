@@ -5,6 +5,7 @@ import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
@@ -152,6 +153,25 @@ public record Ports(
     return clock.bootNanos();
   }
 
+  /** Returns the time of day. */
+  Instant now() {
+    return clock.wallTime();
+  }
+
+  /** Returns the machine id of this host. */
+  String machine() {
+    return settings.machine();
+  }
+
+  String hostName() {
+    return settings.name();
+  }
+
+  /** Whether the recorded run of a guest was on this machine. */
+  boolean ranHere(GuestRecord guest) {
+    return guest.run().machine().equals(machine());
+  }
+
   /** Returns the records of a host with HA. */
   GuestRecords store() {
     return records.orElseThrow();
@@ -166,6 +186,11 @@ public record Ports(
     return RecordedLeases.heldBy(pid, cluster.ownLeases());
   }
 
+  /** Returns this host's persistent definition of a recorded guest. */
+  Optional<Definition.Local> definitionOf(GuestRecord guest) {
+    return definitions.find(guest.uuid(), guest.guest().name());
+  }
+
   /** Logs an unexpected exception with its trace. */
   void reportBug(String where, RuntimeException bug) {
     daemon.log(System.Logger.Level.ERROR, Reason.ofBug(where, bug));
@@ -173,6 +198,14 @@ public record Ports(
 
   void warn(String line) {
     daemon.log(System.Logger.Level.WARNING, line);
+  }
+
+  void info(String line) {
+    daemon.log(System.Logger.Level.INFO, line);
+  }
+
+  void debug(String line) {
+    daemon.log(System.Logger.Level.DEBUG, line);
   }
 
   /** Returns when this host was booted, by its present time of day. */

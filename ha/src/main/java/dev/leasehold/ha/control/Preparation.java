@@ -12,11 +12,6 @@ final class Preparation extends Operation {
   }
 
   @Override
-  String name() {
-    return controller().name();
-  }
-
-  @Override
   Optional<RequestOutcome> carryOut() throws IOException {
     moves()
         .prepareFor(

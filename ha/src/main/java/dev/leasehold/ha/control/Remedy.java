@@ -22,11 +22,6 @@ final class Remedy extends Operation {
   }
 
   @Override
-  String name() {
-    return controller().name();
-  }
-
-  @Override
   Optional<RequestOutcome> carryOut() throws IOException {
     if (phase() != Phase.PREPARING) {
       // The guest may have run since, and nobody has asked to give up what it has written.

@@ -148,7 +148,7 @@ final class RequestDesk {
     return cluster
         .last()
         .filter(_ -> ports.records().isPresent())
-        .map(it -> it.facts().policyOf(ports.settings().machine()).drained());
+        .map(it -> it.facts().policyOf(ports.machine()).drained());
   }
 
   /** Whether an operation is under way, and so needs fresh snapshots of the cluster. */
@@ -231,12 +231,12 @@ final class RequestDesk {
   /** Takes the new requests to this host, and returns the requests whose files are obsolete. */
   private List<UUID> takeNew() throws IOException {
     List<UUID> obsolete = new ArrayList<>();
-    Instant now = ports.clock().wallTime();
+    Instant now = ports.now();
     List<Request> pending = new ArrayList<>(ports.requesting().requests().pending());
     // A cancellation goes first, so that the request which it names is not begun at all.
     pending.sort(Comparator.comparing(it -> it.kind() != Request.Kind.CANCEL));
     for (Request request : pending) {
-      boolean isOwn = request.addressee().machine().equals(ports.settings().machine());
+      boolean isOwn = request.addressee().machine().equals(ports.machine());
       if (isOwn && !wasTaken(request.id())) {
         take(request);
       }
@@ -260,20 +260,19 @@ final class RequestDesk {
 
   private void take(Request request) {
     Job job = new Job(this, request);
-    String host = ports.settings().name();
     // A job without an operation counts as finished, so only this task may see it meanwhile.
     jobs.add(job);
     try {
       remember(request.id());
-      if (!request.addressee().isValid(ports.cluster().member(), ports.clock().wallTime())) {
-        job.add(Code.EXPIRED.of(host));
+      if (!request.addressee().isValid(ports.cluster().member(), ports.now())) {
+        job.add(Code.EXPIRED.of(ports.hostName()));
       } else if (request.kind() == Request.Kind.CANCEL) {
         job.add(cancel(request.subject()));
       } else {
         job.begin(job.firstOperation().orElseThrow());
       }
     } catch (IOException e) {
-      job.add(Code.FAULT.of(host, Reason.of(e)));
+      job.add(Code.FAULT.of(ports.hostName(), Reason.of(e)));
     }
   }
 
@@ -302,8 +301,7 @@ final class RequestDesk {
     if (named.isEmpty()) {
       remember(subject);
     }
-    String host = ports.settings().name();
-    return (named.isEmpty() ? Code.NOTHING_TO_CANCEL : Code.CANCELLING).of(host);
+    return (named.isEmpty() ? Code.NOTHING_TO_CANCEL : Code.CANCELLING).of(ports.hostName());
   }
 
   private void publish() throws IOException {
@@ -314,10 +312,10 @@ final class RequestDesk {
             ? !replies.equals(published)
             : !withoutProgress(replies).equals(withoutProgress(published));
     Requests requests = ports.requesting().requests();
-    boolean hasRepliesOfEarlierBoot = !hasServed && requests.hasReplies(ports.settings().machine());
+    boolean hasRepliesOfEarlierBoot = !hasServed && requests.hasReplies(ports.machine());
     hasServed = true;
     if (hasChanged || hasRepliesOfEarlierBoot) {
-      requests.publish(ports.settings().machine(), replies);
+      requests.publish(ports.machine(), replies);
       published = replies;
       publishedAt = ports.nanos();
     }

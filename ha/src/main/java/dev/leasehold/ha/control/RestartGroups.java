@@ -73,7 +73,7 @@ final class RestartGroups {
   }
 
   private Optional<Unready> examine(GuestController guest, Optional<ClusterSnapshot> cluster) {
-    String machine = ports.settings().machine();
+    String machine = ports.machine();
     Optional<GuestProcess> here = guest.process().filter(it -> !it.isStarting());
     Optional<GuestRecord> record = guest.record();
     Optional<GuestRecord> elsewhere =
@@ -127,7 +127,7 @@ final class RestartGroups {
 
   /** Returns how long a run may still take to boot. A run without a record counts as new. */
   private Duration timeLeft(RunId run, Optional<GuestRecord> record) {
-    Instant now = ports.clock().wallTime();
+    Instant now = ports.now();
     Duration age =
         record
             .filter(it -> it.run().id().matches(run))

@@ -161,9 +161,7 @@ final class RestartRules {
   private Decision inDoubt(Examination found) {
     LeaseEvidence leases = found.leases();
     if (found.arrived().isPresent()) {
-      return found.isStale(host)
-          ? asBefore().withAction(Action.EXAMINE)
-          : asBefore().withAction(Action.RECORD_ARRIVAL);
+      return asBefore().withAction(found.isStale(host) ? Action.EXAMINE : Action.RECORD_ARRIVAL);
     }
     if (!leases.liveSuccessors().isEmpty()
         || (leases.hasEndedUnrecorded() && leases.inUse() && record.run().end() == End.NONE)) {
@@ -299,22 +297,16 @@ final class RestartRules {
     FailoverFacts facts = view.cluster().orElseThrow().facts();
     Optional<Examination> found =
         view.examinationOf(Optional.of(record)).filter(it -> it.fault().isEmpty());
+    Examination.Policies listed =
+        new Examination.Policies(
+            facts.policyOf(record),
+            facts.policyOf(record.run().machine()),
+            facts.policyOf(view.host().settings().machine()));
     Examination.Policies policies =
-        found
-            .filter(it -> !it.isStale(view.host()))
-            .map(Examination::policies)
-            .orElseGet(
-                () ->
-                    new Examination.Policies(
-                        facts.policyOf(record),
-                        facts.policyOf(record.run().machine()),
-                        facts.policyOf(view.host().settings().machine())));
+        found.filter(it -> !it.isStale(view.host())).map(Examination::policies).orElse(listed);
     Instant now = view.host().now();
-    return Veto.of(
-                record,
-                new Veto.Loss(policies.pausedUntil(now).isPresent(), false, true, true),
-                now)
-            .isEmpty()
+    Veto.Loss fenced = new Veto.Loss(policies.pausedUntil(now).isPresent(), false, true, true);
+    return Veto.of(record, fenced, now).isEmpty()
         && !policies.isHaOff(record)
         && !policies.ofThisHost().drained()
         && view.host().obstacle().isEmpty()
@@ -348,13 +340,11 @@ final class RestartRules {
    * yet show that it is not lost.
    */
   private Decision unexamined() {
+    boolean keepsState =
+        downtime.blockedSince().isPresent() || !host.isOver(downtime.since(), Examination.FRESH);
     return view.progress()
         .last()
-        .filter(
-            last ->
-                downtime.blockedSince().isPresent()
-                    || last.state() == WAITING_FOR_HOST
-                    || !host.isOver(downtime.since(), Examination.FRESH))
+        .filter(last -> keepsState || last.state() == WAITING_FOR_HOST)
         .map(last -> last.during(downtime))
         .orElseGet(() -> waiting(EXAMINING))
         .withAction(Action.EXAMINE);
@@ -440,10 +430,7 @@ final class RestartRules {
         .destination()
         .filter(_ -> record.run().end() == End.DRAINED && !hasFailed)
         .filter(_ -> !host.isOver(downtime.since(), DESTINATION_FIRST))
-        .filter(
-            target ->
-                cluster().facts().liveOffers().stream()
-                    .anyMatch(it -> it.host().equalsIgnoreCase(target)));
+        .filter(target -> cluster().facts().liveOfferOf(target).isPresent());
   }
 
   /**
@@ -566,13 +553,9 @@ final class RestartRules {
    * Holds back a guest whose newest firmware state lies on a live host that has not recorded it.
    */
   private Optional<Decision> forFirmware() {
-    return record
-        .firmware()
-        .filter(
-            it ->
-                !it.isFinal()
-                    && !it.machine().equals(host.settings().machine())
-                    && cluster().mayRecordFirmware(record))
+    return cluster()
+        .unsavedFirmware(record)
+        .filter(it -> !it.machine().equals(host.settings().machine()))
         .map(it -> blocked(FIRMWARE_UNSAVED, it.host()));
   }
 

@@ -82,7 +82,14 @@ final class RunRecorder {
       Map<FirmwareKind, Instant> firmware,
       Optional<String> fault,
       List<String> leftOut,
-      Optional<UnfitReason> unfit) {}
+      Optional<UnfitReason> unfit) {
+
+    Optional<RecordProblem> problemOf(Guest guest) {
+      String cause = String.join("; ", leftOut);
+      return Optional.of(new RecordProblem(RecordProblem.Kind.INCOMPLETE, guest.name(), cause))
+          .filter(_ -> !leftOut.isEmpty());
+    }
+  }
 
   /**
    * The process when it was last compared with its record.
@@ -134,17 +141,16 @@ final class RunRecorder {
     return written.filter(it -> it.run().pid() == pid);
   }
 
-  /** Says why the guest's record cannot be written, or lacks its firmware state. */
-  Optional<RecordProblem> fault() {
-    return fault;
-  }
-
-  /** Says what the record of a guest with HA lacks of its hardware and its snapshots. */
-  List<String> leftOut() {
-    return packing
-        .filter(_ -> written.filter(GuestRecord::wantsFailover).isPresent())
-        .map(Packing::leftOut)
-        .orElse(List.of());
+  /**
+   * Says why the guest's record cannot be written or lacks its firmware state, and what the record
+   * of a guest with HA lacks of its hardware and its snapshots.
+   */
+  Stream<RecordProblem> problemsOf(Guest guest) {
+    Optional<RecordProblem> incomplete =
+        packing
+            .filter(_ -> written.filter(GuestRecord::wantsFailover).isPresent())
+            .flatMap(it -> it.problemOf(guest));
+    return Stream.concat(fault.stream(), incomplete.stream());
   }
 
   /** Forgets what was known of a process that has exited. */
@@ -235,8 +241,7 @@ final class RunRecorder {
       throws IOException {
     Optional<GuestRecord> original =
         stored.filter(
-            it ->
-                it.isListed() && it.hasRun() && !it.isOf(ports.settings().machine(), process.id()));
+            it -> it.isListed() && it.hasRun() && !it.isOf(ports.machine(), process.id()));
     boolean wasCopy = ledger.note().isCopy(guest.pid());
     boolean isCopy =
         original.isPresent()
@@ -291,7 +296,7 @@ final class RunRecorder {
     private final List<RecordedLease> leases;
     private final boolean hasAllLeases;
     private final Optional<Departure> departure;
-    private final Instant now = ports.clock().wallTime();
+    private final Instant now = ports.now();
 
     /** Whether nothing was written, because another host has changed the record meanwhile. */
     private boolean isOvertaken;
@@ -311,7 +316,7 @@ final class RunRecorder {
       this.before = stored.filter(GuestRecord::hasRun).or(() -> written(guest.pid()));
       this.own =
           before.filter(
-              it -> it.isOf(ports.settings().machine(), process.id()) && !it.run().isArrival());
+              it -> it.isOf(ports.machine(), process.id()) && !it.run().isArrival());
       List<RecordedLease> held = process.neededForRestart(ports.leasesOf(guest.pid()));
       this.leases =
           own.map(it -> RecordedLeases.withoutLeftImages(it, held, this::usesOrGets)).orElse(held);
@@ -405,15 +410,13 @@ final class RunRecorder {
     }
 
     private Optional<Run> runOnThisMachine() {
-      return before
-          .map(GuestRecord::run)
-          .filter(run -> run.machine().equals(ports.settings().machine()));
+      return before.filter(ports::ranHere).map(GuestRecord::run);
     }
 
     /** Returns the guest's home, which is decided once for each process. */
     private Home home() throws IOException {
       Optional<GuestRecord> decided =
-          own.or(() -> written.filter(it -> it.isOf(ports.settings().machine(), process.id())));
+          own.or(() -> written.filter(it -> it.isOf(ports.machine(), process.id())));
       if (decided.isPresent() || before.isEmpty()) {
         return decided.map(GuestRecord::home).orElse(Home.PRESENT_HOST);
       }
@@ -427,18 +430,12 @@ final class RunRecorder {
 
     private Traits describe() throws IOException {
       Optional<Definition.Local> defined = ports.definitions().find(guest.uuid(), guest.name());
+      Leftovers leftovers = stored.map(GuestRecord::leftovers).orElse(Leftovers.NONE);
+      Definition last =
+          before.map(it -> it.guest().definition()).orElse(Definition.UNKNOWN.with(leftovers));
+      Instant arrived = before.map(it -> it.run().since()).orElse(Instant.EPOCH);
       Definition definition =
-          before
-              .map(it -> it.guest().definition())
-              .orElseGet(
-                  () ->
-                      Definition.UNKNOWN.with(
-                          stored.map(GuestRecord::leftovers).orElse(Leftovers.NONE)))
-              .next(
-                  defined,
-                  ports.settings().machine(),
-                  runOnThisMachine().isPresent(),
-                  before.map(it -> it.run().since()).orElse(Instant.EPOCH));
+          last.next(defined, ports.machine(), runOnThisMachine().isPresent(), arrived);
       Optional<List<PathLinks>> links =
           checkedStart.filter(it -> it.pid() == guest.pid()).map(CheckedStart::links);
       return process.describe(
@@ -448,8 +445,8 @@ final class RunRecorder {
     private GuestRecord recordOf(Traits traits, Packing packed, Home home) {
       Run run =
           new Run(
-              ports.settings().machine(),
-              ports.settings().name(),
+              ports.machine(),
+              ports.hostName(),
               hasAllLeases ? me : own.orElseThrow().run().member(),
               ports.daemon().hasWatchdog(),
               ports.daemon().fireTimeout(),
@@ -458,7 +455,8 @@ final class RunRecorder {
               withSameDisks().map(it -> it.run().disksSince()).orElse(now),
               process.isPaused(),
               End.NONE,
-              haltOf(guest));
+              haltOf(guest),
+              false);
       return new GuestRecord(
           traits,
           run,
@@ -484,7 +482,7 @@ final class RunRecorder {
     private Optional<FirmwareVersion> ownVersion() {
       return before
           .map(GuestRecord::firmwareVersion)
-          .filter(it -> it.isOf(ports.settings().machine(), process.id()) && !it.isFinal());
+          .filter(it -> it.isOf(ports.machine(), process.id()) && !it.isFinal());
     }
 
     private Optional<FirmwareVersion> firmwareVersion(Packing packed) {
@@ -503,8 +501,8 @@ final class RunRecorder {
               () ->
                   Optional.of(
                       new FirmwareVersion(
-                          ports.settings().machine(),
-                          ports.settings().name(),
+                          ports.machine(),
+                          ports.hostName(),
                           me,
                           process.id(),
                           ownVersion().map(FirmwareVersion::since).orElse(packed.at()),
@@ -522,39 +520,34 @@ final class RunRecorder {
     private Optional<Packing> storeIfChanged(Function<Packing, GuestRecord> recordOf)
         throws IOException {
       boolean withFirmware = ownsFirmware();
+      Optional<String> parking = departure.flatMap(Departure::parking);
       ArchiveVersion version =
-          new ArchiveVersion(
-              process.outline(),
-              process.details(),
-              withFirmware,
-              departure.flatMap(Departure::parking));
+          new ArchiveVersion(process.outline(), process.details(), withFirmware, parking);
       Optional<Packing> current =
           packing
               .filter(it -> it.version().equals(version) && it.fault().isEmpty())
               .filter(it -> stored.equals(Optional.of(recordOf.apply(it))));
-      return current.isPresent()
-          ? current
-          : slots.run(() -> store(version, withFirmware, recordOf));
+      return current.isPresent() ? current : slots.run(() -> store(version, recordOf));
     }
 
-    private Optional<Packing> store(
-        ArchiveVersion version, boolean withFirmware, Function<Packing, GuestRecord> recordOf)
+    private Optional<Packing> store(ArchiveVersion version, Function<Packing, GuestRecord> recordOf)
         throws IOException {
       long begunAt = ports.nanos();
       Optional<LocalDefinitions.OpenFirmware> opened = Optional.empty();
       try {
-        GuestProcess.Packed files = process.pack(ledger.archive(), withFirmware, version.parking());
+        GuestProcess.Packed files =
+            process.pack(ledger.archive(), version.withFirmware(), version.parking());
         ledger.noteParking(files.archive());
         Packing next =
             new Packing(
                 version,
-                ports.clock().wallTime(),
+                ports.now(),
                 files.archive().digest(),
                 files.firmware(),
                 files.fault(),
                 files.leftOut(),
                 files.unfit());
-        if (process.hasFirmware() && withFirmware) {
+        if (process.hasFirmware() && version.withFirmware()) {
           opened = Optional.of(ports.definitions().openFirmware(files.archive()));
         }
         // The files may already be the empty ones that libvirt has made for the guest's next start.
@@ -563,15 +556,8 @@ final class RunRecorder {
           opened = Optional.empty();
           return Optional.empty();
         }
-        if (!next.leftOut().isEmpty()
-            && !packing.map(Packing::leftOut).equals(Optional.of(next.leftOut()))) {
-          ports
-              .daemon()
-              .reportProblem(
-                  new RecordProblem(
-                      RecordProblem.Kind.INCOMPLETE,
-                      guest.name(),
-                      String.join("; ", next.leftOut())));
+        if (!packing.map(Packing::leftOut).equals(Optional.of(next.leftOut()))) {
+          next.problemOf(guest).ifPresent(ports.daemon()::reportProblem);
         }
         GuestRecord record = recordOf.apply(next);
         if (!stored.equals(Optional.of(record))) {
@@ -586,8 +572,7 @@ final class RunRecorder {
           }
         }
         // This closes the firmware files of the guest's previous process, so it comes after the
-        // write.
-        // If the write fails, those files may have the only copy of the guest's last state.
+        // write. If the write fails, those files may have the only copy of the guest's last state.
         opened.ifPresent(it -> heldFirmware.hold(process.id(), it));
         opened = Optional.empty();
         packing = Optional.of(next);
@@ -627,8 +612,7 @@ final class RunRecorder {
           .read()
           .map(
               it ->
-                  it.isOf(ports.settings().machine(), ports.processes().idOf(guest))
-                      || it.hasRestartAttempt())
+                  it.isOf(ports.machine(), ports.processes().idOf(guest)) || it.hasRestartAttempt())
           .orElse(true)) {
         store.remove(guest.uuid());
       }

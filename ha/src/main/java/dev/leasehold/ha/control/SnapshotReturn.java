@@ -67,11 +67,10 @@ final class SnapshotReturn {
 
   /** Whether the guest runs or is shut off on this host, and is not on its way to another. */
   private boolean isSettledHere(GuestRecord record) throws IOException {
-    String machine = ports.settings().machine();
     Optional<GuestProcess> process =
         ports.processes().find(new Guest(record.uuid(), record.guest().name(), record.run().pid()));
     return process.isPresent()
-        ? record.isOf(machine, process.get().id())
+        ? record.isOf(ports.machine(), process.get().id())
             && !process.get().migrates()
             && !process.get().isStarting()
         : stops.isShutOffHere(record);

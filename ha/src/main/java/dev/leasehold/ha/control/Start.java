@@ -10,6 +10,7 @@ import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ha.record.RequestOutcome.Code;
+import dev.leasehold.ha.record.UnfitReason;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.util.Optional;
@@ -25,11 +26,6 @@ import java.util.Set;
 final class Start extends Operation {
   Start(Job job) {
     super(job, job.request().subject());
-  }
-
-  @Override
-  String name() {
-    return controller().name();
   }
 
   private boolean starts() {
@@ -94,14 +90,6 @@ final class Start extends Operation {
         : Code.STAYS_ON.of(name(), record.run().host(), obstacle);
   }
 
-  private boolean isHere(GuestRecord record) {
-    return record.run().machine().equals(ports.settings().machine());
-  }
-
-  private boolean isItsHostAlive(GuestRecord record, ClusterSnapshot snapshot) {
-    return snapshot.isAlive(record.run().machine());
-  }
-
   private Optional<String> obstacle(GuestRecord record, ClusterSnapshot snapshot) {
     Set<GuestState> down =
         Set.of(GuestState.STOPPED, GuestState.FAILED, GuestState.WAITING_FOR_HOST);
@@ -120,36 +108,29 @@ final class Start extends Operation {
       return Optional.of(
           "a move would cancel its failover; see: leasehold why " + ShellWord.of(name()));
     }
-    if (record.run().end() != End.ON_PURPOSE
-        && (record.guest().unfitReason().isPresent() || !record.isConsistent())) {
+    Optional<UnfitReason> unfit = record.guest().unfitReason();
+    if (record.run().end() != End.ON_PURPOSE && (unfit.isPresent() || !record.isConsistent())) {
       return Optional.of(StartAdvice.afterEnd(record));
     }
-    if (!record.hasRun() && record.guest().unfitReason().isPresent()) {
-      return record
-          .guest()
-          .unfitReason()
-          .map(it -> it.message() + "; start it with virsh on the right host");
+    if (!record.hasRun() && unfit.isPresent()) {
+      return unfit.map(it -> it.message() + "; start it with virsh on the right host");
     }
     return starts() ? obstacleOfHost(record, snapshot) : Optional.empty();
   }
 
   private Optional<String> obstacleOfHost(GuestRecord record, ClusterSnapshot snapshot) {
-    String machine = ports.settings().machine();
+    String machine = ports.machine();
     if (snapshot.facts().policyOf(machine).drained()) {
       return Optional.of(
           "that host is drained; name another one, or run: leasehold drain %s --end"
               .formatted(ShellWord.of(here())));
     }
-    return ports
-        .daemon()
-        .obstacle()
-        .or(
-            () ->
-                snapshot
-                    .facts()
-                    .offerOf(machine)
-                    .flatMap(it -> it.room().lacks(record.guest().memory(), Optional.empty())))
-        .map(FailoverObstacle::message);
+    Optional<FailoverObstacle> noRoom =
+        snapshot
+            .facts()
+            .offerOf(machine)
+            .flatMap(it -> it.room().lacks(record.guest().memory(), Optional.empty()));
+    return ports.daemon().obstacle().or(() -> noRoom).map(FailoverObstacle::message);
   }
 
   private RequestOutcome carryOut(RecordWithArchive kept, ClusterSnapshot snapshot)
@@ -169,7 +150,7 @@ final class Start extends Operation {
     try {
       if (failsOver) {
         obstacle = controller().starter().restart(record, leases, snapshot.hosts());
-      } else if (!isHere(record)) {
+      } else if (!ports.ranHere(record)) {
         fetch(kept, snapshot);
       }
       if (!starts()) {
@@ -192,7 +173,7 @@ final class Start extends Operation {
   /** Says why the guest must not be started here by its persistent definition, or be fetched. */
   private Optional<String> obstacleToDefinition(RecordWithArchive kept, ClusterSnapshot snapshot)
       throws IOException {
-    if (!isHere(kept.record())) {
+    if (!ports.ranHere(kept.record())) {
       return obstacleToFetch(kept, snapshot);
     }
     // The guest's own host may have been given another file or mount, too.
@@ -204,7 +185,7 @@ final class Start extends Operation {
 
   private Optional<String> obstacleToFetch(RecordWithArchive kept, ClusterSnapshot snapshot)
       throws IOException {
-    boolean isAlive = isItsHostAlive(kept.record(), snapshot);
+    boolean isAlive = snapshot.isAlive(kept.record().run().machine());
     Optional<String> obstacle = moves().obstacleToFetch(kept, isAlive);
     if (obstacle.isEmpty()) {
       return obstacle;
@@ -223,16 +204,13 @@ final class Start extends Operation {
 
   /** Whether the guest was lost on another host, and its record and its leases allow a failover. */
   private boolean canFailOver(GuestRecord record, LeaseEvidence leases, ClusterSnapshot snapshot) {
-    return !isHere(record)
+    return !ports.ranHere(record)
         && record.run().end() != End.ON_PURPOSE
         && record.run().end() != End.MIGRATED
         && record.guest().hostBinding().isEmpty()
         && !record.leases().isEmpty()
         && leases.coversAll(record)
-        && record
-            .firmware()
-            .filter(it -> !it.isFinal() && snapshot.mayRecordFirmware(record))
-            .isEmpty();
+        && snapshot.unsavedFirmware(record).isEmpty();
   }
 
   /** Defines the guest on this host, and names this host in its record. */
@@ -241,8 +219,8 @@ final class Start extends Operation {
     Ports.Settings host = ports.settings();
     Home home =
         Home.next(record, host.machine(), host.name(), false, ports.store()::policiesOfMove);
-    Definition.Local defined =
-        moves().fetch(kept, isItsHostAlive(record, snapshot), it -> job.add(Code.NOTICE.of(it)));
+    boolean isAlive = snapshot.isAlive(record.run().machine());
+    Definition.Local defined = moves().fetch(kept, isAlive, it -> job.add(Code.NOTICE.of(it)));
     GuestRecord accepted =
         job.request().has(Request.Flag.ACCEPT_DISKS)
             ? moves().acceptingReplacedDisks(record)

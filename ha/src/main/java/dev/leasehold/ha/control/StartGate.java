@@ -117,27 +117,25 @@ public final class StartGate {
   public void beforeArrival(Guest guest) throws LeaseFailure {
     RunId process = ports.processes().idOf(guest);
     ledger.change(it -> it.withRescue(Optional.of(process)));
-    Instant now = ports.clock().wallTime();
+    Instant now = ports.now();
     try {
       Member me =
           ports.cluster().member().orElseThrow(() -> new IOException("this host has not joined"));
-      ports
-          .store()
-          .announceArrival(
-              guest.uuid(),
-              new GuestRecord.Run(
-                  ports.settings().machine(),
-                  ports.settings().name(),
-                  me,
-                  ports.daemon().hasWatchdog(),
-                  ports.daemon().fireTimeout(),
-                  process,
-                  now,
-                  now,
-                  false,
-                  GuestRecord.End.NONE,
-                  Optional.empty(),
-                  true));
+      GuestRecord.Run arrival =
+          new GuestRecord.Run(
+              ports.machine(),
+              ports.hostName(),
+              me,
+              ports.daemon().hasWatchdog(),
+              ports.daemon().fireTimeout(),
+              process,
+              now,
+              now,
+              false,
+              GuestRecord.End.NONE,
+              Optional.empty(),
+              true);
+      ports.store().announceArrival(guest.uuid(), arrival);
     } catch (ClusterKeyException e) {
       // This host keeps no records, and its status says so.
     } catch (IOException e) {
@@ -200,10 +198,7 @@ public final class StartGate {
     boolean isCopy;
     try {
       last = lastRecord(guest, process);
-      Optional<String> alias = process.diskUnderAnotherPath(withOtherGuests(last, guest));
-      if (alias.isPresent()) {
-        throw LeaseFailure.unavailable(alias.get());
-      }
+      refuseFor(process.diskUnderAnotherPath(withOtherGuests(last, guest)));
       // A guest of the same name is compared first, because its definition may just be outdated.
       isCopy =
           last.filter(it -> !it.guest().name().equals(guest.name())).isPresent()
@@ -214,15 +209,15 @@ public final class StartGate {
               .formatted(guest.name(), ports.settings().store(), Reason.of(e)));
     }
     runs.markStartChecked(guest.pid(), checkImages(guest, process, last));
-    Optional<String> older =
-        last.filter(_ -> !isCopy)
-            .flatMap(
-                it ->
-                    process
-                        .olderDisks(StopRecorder.afterPivot(it, runs, ports))
-                        .or(() -> olderHardware(it, guest, process)));
-    if (older.isPresent()) {
-      throw LeaseFailure.unavailable(older.get());
+    if (last.isPresent() && !isCopy) {
+      refuseFor(process.olderDisks(StopRecorder.afterPivot(last.get(), runs, ports)));
+      refuseFor(olderHardware(last.get(), guest, process));
+    }
+  }
+
+  private static void refuseFor(Optional<String> obstacle) throws LeaseFailure {
+    if (obstacle.isPresent()) {
+      throw LeaseFailure.unavailable(obstacle.get());
     }
   }
 
@@ -274,18 +269,13 @@ public final class StartGate {
 
   private void requireKnownBackingFiles(Guest guest, GuestProcess process, boolean hasRecord)
       throws LeaseFailure {
-    Optional<String> unknown;
     try {
       boolean isReadable = hasRecord && !ports.cluster().isUnavailable();
-      unknown = process.unknownBackingFile(isReadable ? ledger.archive() : GuestArchive.EMPTY);
+      refuseFor(process.unknownBackingFile(isReadable ? ledger.archive() : GuestArchive.EMPTY));
     } catch (IOException e) {
-      unknown =
-          Optional.of(
-              "the backing files of guest %s cannot be checked: %s%s"
-                  .formatted(guest.name(), Reason.of(e), GuestStarts.BEWARE_OF_HEADERS));
-    }
-    if (unknown.isPresent()) {
-      throw LeaseFailure.unavailable(unknown.get());
+      throw LeaseFailure.unavailable(
+          "the backing files of guest %s cannot be checked: %s%s"
+              .formatted(guest.name(), Reason.of(e), GuestStarts.BEWARE_OF_HEADERS));
     }
   }
 
@@ -387,14 +377,13 @@ public final class StartGate {
       Optional<LastWriter> writer,
       FirmwareFiles files,
       Optional<FirmwareChoice> choice) {
+    Optional<GuestNote.Ending> ending = ledger.note().ending();
     Optional<FirmwareVersion> version =
         record
             .map(GuestRecord::firmwareVersion)
             .map(
                 it ->
-                    it.machine().equals(ports.settings().machine())
-                        ? StopRecorder.untilExit(it, ledger.note().ending())
-                        : it);
+                    it.machine().equals(ports.machine()) ? StopRecorder.untilExit(it, ending) : it);
     boolean mayBeRecorded =
         record
             .flatMap(it -> cluster.snapshot().map(hosts -> hosts.mayRecordFirmware(it)))
@@ -479,7 +468,7 @@ public final class StartGate {
     boolean hasEnded = end != begun.run().end();
     // A host that has lost its lease records the guest's last firmware state, but no end.
     boolean isOfOtherHost =
-        now.firmware().filter(it -> !it.machine().equals(ports.settings().machine())).isPresent();
+        now.firmware().filter(it -> !it.machine().equals(ports.machine())).isPresent();
     boolean hasNewFirmware =
         !now.firmwareVersion().written().equals(begun.firmwareVersion().written());
     return now.isOf(begun.run().machine(), begun.run().id())
@@ -490,7 +479,7 @@ public final class StartGate {
   private void record(Guest guest, String disk) throws LeaseFailure {
     try {
       if (runs.keep(guest, Optional.of(disk))
-          .filter(it -> it.isOf(ports.settings().machine(), ports.processes().idOf(guest)))
+          .filter(it -> it.isOf(ports.machine(), ports.processes().idOf(guest)))
           .isPresent()) {
         ledger.change(it -> it.withRestart(Optional.empty()));
       }

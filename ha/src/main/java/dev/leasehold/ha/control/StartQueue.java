@@ -96,16 +96,13 @@ final class StartQueue {
       if (guest.inProgress().isStart()) {
         starting.add(guest);
       }
-      guest
-          .decision()
-          .flatMap(Decision::downtime)
-          .ifPresent(
-              downtime -> {
-                waiting.add(guest.uuid());
-                if (downtime.blockedSince().isPresent() || guest.inProgress().isStart()) {
-                  passed.add(guest.uuid());
-                }
-              });
+      Optional<Downtime> downtime = guest.decision().flatMap(Decision::downtime);
+      if (downtime.isPresent()) {
+        waiting.add(guest.uuid());
+        if (downtime.get().blockedSince().isPresent() || guest.inProgress().isStart()) {
+          passed.add(guest.uuid());
+        }
+      }
       if (guest.decision().filter(RestartRules::holdsOnAllHosts).isPresent()) {
         held.add(guest.uuid());
       }
@@ -126,10 +123,7 @@ final class StartQueue {
         record
             .filter(it -> RecordedLeases.seemsLost(it, cluster.orElseThrow().hosts()))
             .isPresent();
-    Optional<Member> overdue =
-        record
-            .filter(_ -> !cluster.orElseThrow().freeAt().isEmpty())
-            .flatMap(it -> RecordedLeases.overdueOwner(it, cluster.orElseThrow().hosts()));
+    Optional<Member> overdue = record.flatMap(it -> cluster.orElseThrow().overdueOwner(it));
     if (!seemsLost && overdue.isEmpty() && !guest.isStartPending()) {
       return GuestView.Turn.NONE;
     }
@@ -207,14 +201,10 @@ final class StartQueue {
     if (!delay.isPositive() || !guest.startsAtBoot()) {
       return Optional.empty();
     }
-    return starting.stream()
-        .map(GuestController::name)
-        .findFirst()
-        .or(
-            () ->
-                lastStart
-                    .filter(it -> ports.nanos() - it.endedAt() < delay.toNanos())
-                    .map(Start::guest));
+    if (!starting.isEmpty()) {
+      return Optional.of(starting.getFirst().name());
+    }
+    return lastStart.filter(it -> ports.nanos() - it.endedAt() < delay.toNanos()).map(Start::guest);
   }
 
   private long room() {
@@ -241,6 +231,6 @@ final class StartQueue {
             .filter(it -> waiting.contains(it.uuid()) && RecordedLeases.seemsLost(it, hosts))
             .filter(it -> withHeld || !held.contains(it.uuid()))
             .toList();
-    return new FailoverPlan(facts, together, ports.settings().machine());
+    return new FailoverPlan(facts, together, ports.machine());
   }
 }

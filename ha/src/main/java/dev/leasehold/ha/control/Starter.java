@@ -12,6 +12,7 @@ import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Leftovers;
 import dev.leasehold.ha.record.Namesake;
+import dev.leasehold.ha.record.RunId;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.Guest;
@@ -20,11 +21,11 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -68,13 +69,13 @@ final class Starter {
   Optional<String> restart(GuestRecord lost, LeaseEvidence leases, MembershipView hosts)
       throws IOException {
     // The restart is counted first: if the guest crashes this host, nothing can be written later.
-    Instant now = ports.clock().wallTime();
+    Instant now = ports.now();
     CountedRestart counted = new CountedRestart(now, CountedRestart.Death.of(lost.run()));
     List<CountedRestart> restarts =
         !mayHaveCausedItsLoss(lost, hosts)
             ? lost.restarts()
             : Stream.concat(lost.recentRestarts(now).stream(), Stream.of(counted)).toList();
-    String machine = ports.settings().machine();
+    String machine = ports.machine();
     String former = lost.run().machine();
     Leftovers left = former.equals(machine) ? lost.leftovers() : lost.leftovers().leaving(former);
     GuestRecord begun =
@@ -85,7 +86,7 @@ final class Starter {
     // This is asked at the last moment, because a person may define the guest while storage hangs.
     AtomicBoolean defines = new AtomicBoolean();
     Runnable beforeDefining =
-        () -> defines.set(definitionOf(lost).filter(it -> !left.has(machine, it)).isEmpty());
+        () -> defines.set(ports.definitionOf(lost).filter(it -> !left.has(machine, it)).isEmpty());
     try {
       reportRestarted(lost, start(begun, hosts.me(), beforeDefining));
       return Optional.empty();
@@ -95,17 +96,16 @@ final class Starter {
       // The failed restart may have defined the guest on this host. That definition is noted as a
       // leftover, so that it is removed if another host starts the guest.
       Leftovers leftovers =
-          definitionOf(lost)
+          ports
+              .definitionOf(lost)
               .filter(_ -> defines.get())
               .map(it -> left.with(machine, it.written()))
               .orElse(left);
-      boolean _ =
-          after.coversAll(begun)
-              && ledger.replace(
-                  begun,
-                  begun
-                      .with(leftovers)
-                      .attempted(after.untouched(), lost.restarts(), Optional.empty()));
+      if (after.coversAll(begun)) {
+        GuestRecord failed =
+            begun.with(leftovers).attempted(after.untouched(), lost.restarts(), Optional.empty());
+        boolean _ = ledger.replace(begun, failed);
+      }
       return Optional.of(messageOf(e));
     }
   }
@@ -121,23 +121,19 @@ final class Starter {
     }
     boolean hasStayedUp =
         ports.booted().isBefore(run.disksSince()) || cluster.lastHeartbeat(lost).isPresent();
-    if (!run.machine().equals(ports.settings().machine())) {
+    if (!ports.ranHere(lost)) {
       // A guest that kills one host after the other can have them all down at the same time.
-      boolean isSuspect = !lost.recentRestarts(ports.clock().wallTime()).isEmpty();
+      boolean isSuspect = !lost.recentRestarts(ports.now()).isEmpty();
       return hasStayedUp || isSuspect || !wereOthersDownToo(run, hosts);
     }
-    boolean wasKilledHere =
-        ledger
-            .note()
-            .endingOf(run.id())
-            .filter(it -> it.cause() == GuestNote.Cause.LEASES_LOST)
-            .isPresent();
+    Optional<GuestNote.Cause> cause = ledger.note().endingOf(run.id()).map(GuestNote.Ending::cause);
+    boolean wasKilledHere = cause.equals(Optional.of(GuestNote.Cause.LEASES_LOST));
     return !wasKilledHere && !wereOthersDownToo(run, hosts);
   }
 
   /** Whether the cluster had other hosts during a run, and none of them has been up ever since. */
   private boolean wereOthersDownToo(GuestRecord.Run run, MembershipView hosts) {
-    Duration sinceStart = Duration.between(run.disksSince(), ports.clock().wallTime());
+    Duration sinceStart = Duration.between(run.disksSince(), ports.now());
     List<Offer> others =
         cluster.last().stream()
             .flatMap(it -> it.facts().offers().stream())
@@ -184,7 +180,7 @@ final class Starter {
         ledger.change(it -> it.withRestart(Optional.empty()));
       }
       if (e.isRefusal() || restart.abandon(this::noteAbandoned)) {
-        putBack(kept);
+        boolean _ = ledger.exclusively(() -> putBack(kept));
       }
       throw e;
     }
@@ -197,25 +193,21 @@ final class Starter {
     if (namesake.isPresent()) {
       namesake.get().requireHarmless(ports.store());
       ports.starts().undefine(namesake.get().uuid(), namesake.get().definition());
-      ports.daemon().log(System.Logger.Level.INFO, namesake.get().putAsideMessage());
+      ports.info(namesake.get().putAsideMessage());
     }
   }
 
   private GuestStarts.Origin originOf(GuestRecord lost, Member me) {
-    String machine = ports.settings().machine();
+    String machine = ports.machine();
     // The destination of a migration may have ended before libvirt had defined the guest there.
     if (!ports.settings().isHostOf(lost, me)
         || lost.run().isArrival()
-        || lost.leftovers().wasRemoved(machine, definitionOf(lost))) {
+        || lost.leftovers().wasRemoved(machine, ports.definitionOf(lost))) {
       return GuestStarts.Origin.OTHER_HOST;
     }
     return lost.run().end() == End.HOST_SHUTDOWN
         ? GuestStarts.Origin.REBOOT
         : GuestStarts.Origin.THIS_HOST;
-  }
-
-  private Optional<Definition.Local> definitionOf(GuestRecord guest) {
-    return ports.definitions().find(guest.uuid(), guest.guest().name());
   }
 
   private Set<FirmwareKind> firmwareFromRecord(GuestRecord lost, FirmwareFiles firmware)
@@ -233,7 +225,7 @@ final class Starter {
             false,
             Optional.empty(),
             firmware.copies(),
-            definitionOf(lost).map(Definition.Local::written),
+            ports.definitionOf(lost).map(Definition.Local::written),
             ports.booted(),
             Optional.empty());
     return switch (rules.evaluate()) {
@@ -247,53 +239,36 @@ final class Starter {
    * failed start, which counts as a stop on purpose.
    */
   private void noteAbandoned(Guest process) {
-    ledger.change(
-        it ->
-            it.withEnding(
-                Optional.of(
-                    GuestNote.Ending.unseen(
-                        process.name(),
-                        ports.processes().idOf(process),
-                        GuestNote.Cause.CRASHED))));
+    RunId id = ports.processes().idOf(process);
+    GuestNote.Ending crash = GuestNote.Ending.unseen(process.name(), id, GuestNote.Cause.CRASHED);
+    ledger.change(it -> it.withEnding(Optional.of(crash)));
   }
 
   /** Puts a record back that was replaced for a start which has failed after all. */
-  private void putBack(RecordWithArchive lost) throws IOException {
+  private boolean putBack(RecordWithArchive lost) throws IOException {
     GuestRecord begun = lost.record();
-    boolean _ =
-        ledger.exclusively(
-            () -> {
-              if (ports.processes().hasProcess(begun.uuid(), begun.guest().name())) {
-                return false;
-              }
-              Optional<GuestRecord> ofStart =
-                  ledger
-                      .read()
-                      .filter(
-                          now ->
-                              !now.hasRestartAttempt()
-                                  && !now.isForgotten()
-                                  && begun.starter().equals(Optional.of(now.run().member())))
-                      .filter(now -> RecordedLeases.follow(begun, now.leases()));
-              return ofStart.isPresent() && ledger.amend(ofStart.get(), begun, lost.archive());
-            });
+    if (ports.processes().hasProcess(begun.uuid(), begun.guest().name())) {
+      return false;
+    }
+    Optional<GuestRecord> ofStart =
+        ledger
+            .read()
+            .filter(now -> !now.hasRestartAttempt() && !now.isForgotten())
+            .filter(now -> begun.starter().equals(Optional.of(now.run().member())))
+            .filter(now -> RecordedLeases.follow(begun, now.leases()));
+    return ofStart.isPresent() && ledger.amend(ofStart.get(), begun, lost.archive());
   }
 
   private void reportRestarted(GuestRecord lost, List<String> leftOut) {
     String name = lost.guest().name();
     End end = lost.run().end();
-    List<String> clauses = new ArrayList<>();
-    if (end == End.DRAINED && !lost.run().machine().equals(ports.settings().machine())) {
-      clauses.add(
-          "guest %s was moved cold from host %s to host %s"
-              .formatted(name, lost.run().host(), ports.settings().name()));
-      clauses.addAll(leftOut);
-      ports
-          .daemon()
-          .report(
-              GuestEvent.of(GuestEvent.Kind.MOVED, lost.uuid(), name, String.join("; ", clauses))
-                  .with("from", lost.run().host())
-                  .with("how", "cold"));
+    String from = lost.run().host();
+    if (end == End.DRAINED && !ports.ranHere(lost)) {
+      String moved =
+          "guest %s was moved cold from host %s to host %s".formatted(name, from, ports.hostName());
+      GuestEvent event =
+          GuestEvent.of(GuestEvent.Kind.MOVED, lost.uuid(), name, joined(moved, leftOut));
+      ports.daemon().report(event.with("from", from).with("how", "cold"));
       return;
     }
     String loss =
@@ -304,7 +279,7 @@ final class Starter {
     Optional<Instant> since =
         heartbeat.or(() -> cluster.notDownAt(lost)).filter(_ -> !end.isUnintended());
     Optional<Long> seconds =
-        since.map(at -> Math.max(0, Duration.between(at, ports.clock().wallTime()).toSeconds()));
+        since.map(at -> Math.max(0, Duration.between(at, ports.now()).toSeconds()));
     String downtime =
         seconds
             .map(
@@ -314,18 +289,17 @@ final class Starter {
                             .formatted(it, ports.daemon().shown(since.orElseThrow()))
                         : ", and down for at most %d s".formatted(it))
             .orElse("");
-    clauses.add(
+    String restarted =
         "guest %s was restarted on host %s; %s host %s%s"
-            .formatted(name, ports.settings().name(), loss, lost.run().host(), downtime));
-    clauses.addAll(leftOut);
+            .formatted(name, ports.hostName(), loss, from, downtime);
+    String message = joined(restarted, leftOut);
     if (end == End.CRASHED) {
       // "virsh destroy" may not help, because during a restart it looks like a start that fails.
-      clauses.add(
-          "if it keeps crashing, end the restarts with: leasehold ha %s off"
-              .formatted(ShellWord.of(name)));
+      message +=
+          "; if it keeps crashing, end the restarts with: leasehold ha %s off"
+              .formatted(ShellWord.of(name));
     }
-    GuestEvent plain =
-        GuestEvent.ofLost(GuestEvent.Kind.RESTARTED, lost, String.join("; ", clauses));
+    GuestEvent plain = GuestEvent.ofLost(GuestEvent.Kind.RESTARTED, lost, message);
     GuestEvent event = end == End.CRASHED ? plain.with("crashed", 1) : plain;
     ports.daemon().report(seconds.map(it -> event.with("down_seconds", it)).orElse(event));
   }
@@ -357,10 +331,12 @@ final class Starter {
   }
 
   private void reportStarted(String name, String how, List<String> leftOut) {
-    List<String> clauses = new ArrayList<>(List.of("guest %s %s".formatted(name, how)));
-    clauses.addAll(leftOut);
-    String message = String.join("; ", clauses);
+    String message = joined("guest %s %s".formatted(name, how), leftOut);
     ports.daemon().report(GuestEvent.of(GuestEvent.Kind.RESTARTED, ledger.uuid(), name, message));
+  }
+
+  private static String joined(String first, List<String> clauses) {
+    return Stream.concat(Stream.of(first), clauses.stream()).collect(Collectors.joining("; "));
   }
 
   private void noteOutage(GuestRecord run, GuestNote.Outage outage) {
@@ -396,7 +372,7 @@ final class Starter {
     List<GuestRecord> records = cluster.last().map(it -> it.facts().records()).orElse(List.of());
     for (GuestRecord other : records) {
       if (other.guest().name().equals(name)
-          && Namesake.livesElsewhere(other, ports.settings().machine())
+          && Namesake.livesElsewhere(other, ports.machine())
           && ports
               .definitions()
               .namesakeOf(other)

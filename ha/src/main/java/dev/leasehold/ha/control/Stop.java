@@ -14,6 +14,7 @@ import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /**
  * Shuts down a guest that runs on this host, or destroys it if the request says so. For a guest
@@ -34,14 +35,7 @@ final class Stop extends Operation {
 
   @Override
   Fields fields() {
-    Fields fields = new Fields();
-    run.ifPresent(it -> fields.put("pid", it.pid()).put("pid_start", it.startTicks()));
-    return fields;
-  }
-
-  @Override
-  String name() {
-    return controller().name();
+    return run.map(it -> it.putInto(new Fields())).orElseGet(Fields::new);
   }
 
   @Override
@@ -115,26 +109,19 @@ final class Stop extends Operation {
 
   /** A guest is stopped only when its record says so, because a crash would restart it. */
   private RequestOutcome awaitRecord(String name) throws IOException {
-    String machine = ports.settings().machine();
+    RunId stopped = run.orElseThrow();
+    Predicate<GuestRecord> lacksEnd =
+        it -> it.isOf(ports.machine(), stopped) && it.run().end() == End.NONE;
     boolean _ =
-        await(
-            "the record of " + name,
-            RECORDED,
-            () ->
-                readRecord()
-                    .filter(it -> it.isOf(machine, run.orElseThrow()) && it.run().end() == End.NONE)
-                    .isEmpty());
-    return readRecord()
-            .filter(
-                it ->
-                    it.run().end() != End.ON_PURPOSE
-                        && !controller().note().isCopy(run.orElseThrow().pid()))
-            .isEmpty()
-        ? Code.STOPPED.of(name, here())
-        : Code.NOT_STOPPED.of(
-            name,
-            "its process has ended, but that is not recorded as a stop, so it may be restarted; see"
-                + " \"leasehold guests\", and try again");
+        await("the record of " + name, RECORDED, () -> readRecord().filter(lacksEnd).isEmpty());
+    if (readRecord().filter(it -> it.run().end() != End.ON_PURPOSE).isEmpty()
+        || controller().note().isCopy(stopped.pid())) {
+      return Code.STOPPED.of(name, here());
+    }
+    return Code.NOT_STOPPED.of(
+        name,
+        "its process has ended, but that is not recorded as a stop, so it may be restarted; see"
+            + " \"leasehold guests\", and try again");
   }
 
   /** Records a guest that provably runs nowhere as stopped. */

@@ -252,12 +252,9 @@ public final class BackingFiles {
       if (header.getInt(0) != MAGIC || header.getLong(BACKING_NAME) == 0) {
         return Optional.empty();
       }
-      String name =
-          StandardCharsets.UTF_8
-              .decode(
-                  header.slice(
-                      (int) header.getLong(BACKING_NAME), header.getInt(BACKING_NAME + Long.BYTES)))
-              .toString();
+      int length = header.getInt(BACKING_NAME + Long.BYTES);
+      ByteBuffer bytes = header.slice((int) header.getLong(BACKING_NAME), length);
+      String name = StandardCharsets.UTF_8.decode(bytes).toString();
       return Optional.of(
           name.contains(":") ? name : Path.of(image).resolveSibling(name).toString());
     } catch (IOException | IndexOutOfBoundsException | InvalidPathException e) {

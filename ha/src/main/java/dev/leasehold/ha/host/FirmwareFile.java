@@ -164,8 +164,8 @@ record FirmwareFile(FirmwareKind kind, Path file, OptionalInt ownUser) {
       try {
         AtomicFile.replace(directory, name(), out -> unpack(archive, out), 0600);
         if (ownUser.isPresent()) {
-          directory.changeOwner(
-              name(), ownUser.getAsInt()); // With relabel='no', libvirt does not change the owner.
+          // With relabel='no', libvirt does not change the owner.
+          directory.changeOwner(name(), ownUser.getAsInt());
         }
       } catch (IOException e) {
         if (aside.isPresent()) {

@@ -2,7 +2,6 @@
 package dev.leasehold.ha.host;
 
 import dev.leasehold.cluster.config.ConfigFiles;
-import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.ha.control.FirmwareFiles;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestArchive;
@@ -16,6 +15,7 @@ import java.io.InputStream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -25,7 +25,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -87,22 +86,13 @@ public final class FirmwareState implements FirmwareFiles {
                   fault -> noteFault(file.kind(), fault));
       files.put(file, new Copy(file.kind(), Optional.empty(), isSameFile, isShared, content));
     }
-    this.uncopied =
-        domain
-            .nvram()
-            .filter(
-                it ->
-                    GuestFiles.variables(domain).isEmpty()
-                        && Sharing.ofFile(it.toString()) == Sharing.LOCAL)
-            .filter(_ -> last.flatMap(Domain::nvram).equals(domain.nvram()))
-            .map(
-                _ ->
-                    new Copy(
-                        FirmwareKind.UEFI_VARIABLES,
-                        Optional.of(Instant.EPOCH),
-                        true,
-                        false,
-                        Recorded.MISSING));
+    boolean hasUncopied =
+        GuestFiles.uncopiedVariables(domain).isPresent()
+            && last.flatMap(Domain::nvram).equals(domain.nvram());
+    Copy variables =
+        new Copy(
+            FirmwareKind.UEFI_VARIABLES, Optional.of(Instant.EPOCH), true, false, Recorded.MISSING);
+    this.uncopied = Optional.of(variables).filter(_ -> hasUncopied);
   }
 
   /** Whether a guest has UEFI variables or an emulated TPM. */
@@ -123,34 +113,25 @@ public final class FirmwareState implements FirmwareFiles {
   /** A value that changes whenever one of the files does, and once more when it has settled. */
   static List<FileVersion> version(Domain domain) {
     Instant recently = Instant.now().minus(SETTLED);
-    return entries(domain).stream()
+    return FirmwareFile.withoutUser(domain).stream()
+        .map(FirmwareFile::describe)
         .map(
-            entry ->
+            it ->
                 new FileVersion(
-                    entry, entry.filter(it -> it.modified().isAfter(recently)).isPresent()))
+                    it, it.map(DirectoryEntry::modified).filter(recently::isBefore).isPresent()))
         .toList();
-  }
-
-  private static List<Optional<DirectoryEntry>> entries(Domain domain) {
-    return FirmwareFile.withoutUser(domain).stream().map(FirmwareFile::describe).toList();
   }
 
   @Override
   public List<Copy> copies() {
-    return Stream.concat(
-            files.entrySet().stream()
-                .map(
-                    it -> {
-                      Copy copy = it.getValue();
-                      return new Copy(
-                          copy.kind(),
-                          it.getKey().written(fault -> noteFault(copy.kind(), fault)),
-                          copy.isSameFile(),
-                          copy.isShared(),
-                          copy.recorded());
-                    }),
-            uncopied.stream())
-        .toList();
+    List<Copy> copies = new ArrayList<>();
+    files.forEach(
+        (file, it) -> {
+          Optional<Instant> written = file.written(fault -> noteFault(it.kind(), fault));
+          copies.add(new Copy(it.kind(), written, it.isSameFile(), it.isShared(), it.recorded()));
+        });
+    uncopied.ifPresent(copies::add);
+    return copies;
   }
 
   /** Notes why a file could not be examined, for {@link #restore}. */
@@ -245,14 +226,11 @@ public final class FirmwareState implements FirmwareFiles {
   }
 
   private static IOException notCopied(List<FirmwareFile> files, IOException cause) {
+    List<String> kinds = files.stream().map(it -> it.kind().displayName()).toList();
+    List<String> paths = files.stream().map(it -> it.file().toString()).toList();
     return new IOException(
         "%s that cannot be copied (%s: %s)"
-            .formatted(
-                files.stream()
-                    .map(it -> it.kind().displayName())
-                    .collect(Collectors.joining(" or ")),
-                files.stream().map(it -> it.file().toString()).collect(Collectors.joining(", ")),
-                Reason.of(cause)),
+            .formatted(String.join(" or ", kinds), String.join(", ", paths), Reason.of(cause)),
         cause);
   }
 

@@ -16,7 +16,6 @@ import dev.leasehold.libvirt.client.Virsh;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
@@ -40,9 +39,9 @@ record GuestFetcher(
   /** See {@link GuestMoves#obstacleToFetch}. Changes nothing. */
   Optional<String> obstacle(RecordWithArchive kept, boolean isItsHostAlive) throws IOException {
     GuestRecord record = kept.record();
-    Optional<String> xml = StartPlan.persistentIn(kept.archive());
+    Optional<Domain> domain = StartPlan.persistentDomainIn(kept.archive());
     Optional<String> behind = isItsHostAlive ? leftBehind(kept) : Optional.empty();
-    Optional<String> obstacle = behind.or(() -> obstacleHere(record, xml));
+    Optional<String> obstacle = behind.or(() -> obstacleHere(record, domain));
     Optional<Namesake> namesake = new HostInventory().namesakeOf(record);
     return obstacle.isPresent() || namesake.isEmpty()
         ? obstacle
@@ -69,23 +68,21 @@ record GuestFetcher(
     }
   }
 
-  private Optional<String> obstacleHere(GuestRecord record, Optional<String> xml) {
-    Optional<Domain> domain =
-        xml.flatMap(it -> GuestFiles.parse(it.getBytes(StandardCharsets.UTF_8)));
+  private Optional<String> obstacleHere(GuestRecord record, Optional<Domain> domain) {
     if (domain.isEmpty()) {
       return Optional.of(
           "it ran there without a persistent definition; to define it here: leasehold guests %s --xml | virsh define /dev/stdin"
               .formatted(ShellWord.of(record.guest().name())));
     }
-    return record
-        .guest()
-        .unfitReason()
-        .map(UnfitReason::message)
-        .or(
-            () ->
-                Optional.of("it has " + record.guest().hostBinding())
-                    .filter(_ -> !record.guest().hostBinding().isEmpty()))
-        .or(() -> new DiskSuccession(record).refusalOfArchived(domain.get()))
+    GuestRecord.Traits guest = record.guest();
+    if (guest.unfitReason().isPresent()) {
+      return guest.unfitReason().map(UnfitReason::message);
+    }
+    if (!guest.hostBinding().isEmpty()) {
+      return Optional.of("it has " + guest.hostBinding());
+    }
+    return new DiskSuccession(record)
+        .refusalOfArchived(domain.get())
         .or(
             () ->
                 new DiskIdentities(Path.of(config.diskLeaseDir()))

@@ -82,6 +82,11 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
         .filter(GuestFiles::isAlive);
   }
 
+  /** Returns a guest if it still has this very process. */
+  static Optional<GuestFiles> ofProcess(Guest guest) {
+    return of(guest.name()).filter(it -> it.uuid().equals(guest.uuid()) && it.pid() == guest.pid());
+  }
+
   /** The guest's UUID. */
   public UUID uuid() {
     return domain().uuid();
@@ -227,11 +232,7 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
             + disk;
       }
     }
-    return domain
-        .nvram()
-        .filter(file -> variables(domain).isEmpty() && Sharing.ofFile(file + "") == Sharing.LOCAL)
-        .map(file -> "UEFI variables in the local file " + file)
-        .orElse("");
+    return uncopiedVariables(domain).map(it -> "UEFI variables in the local file " + it).orElse("");
   }
 
   /**
@@ -265,6 +266,14 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
   /** The file with the UEFI variables of a definition, if it is in libvirt's own directory. */
   public static Optional<Path> variables(Domain domain) {
     return domain.nvram().filter(path -> VARIABLES.equals(path.getParent()));
+  }
+
+  /** The file with the UEFI variables, if it is local but outside libvirt's directory. */
+  static Optional<Path> uncopiedVariables(Domain domain) {
+    return domain
+        .nvram()
+        .filter(
+            it -> variables(domain).isEmpty() && Sharing.ofFile(it.toString()) == Sharing.LOCAL);
   }
 
   /**

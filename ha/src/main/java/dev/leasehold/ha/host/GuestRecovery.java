@@ -28,7 +28,6 @@ import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * Gives this host's guests the definitions and the firmware state that match their restored disks,
@@ -88,20 +87,23 @@ public record GuestRecovery(
     Instant restoredTo = restoredTo().orElse(Instant.EPOCH);
     List<RestoredGuest> guests = new ArrayList<>();
     for (Map.Entry<UUID, String> guest : names.entrySet()) {
-      Optional<GuestRecord> record = Optional.ofNullable(records.get(guest.getKey()));
-      Optional<Definition.Local> defined = DefinitionFiles.read(guest.getKey(), guest.getValue());
+      UUID uuid = guest.getKey();
+      String name = guest.getValue();
+      Optional<GuestRecord> record = Optional.ofNullable(records.get(uuid));
+      Optional<Definition.Local> defined = DefinitionFiles.read(uuid, name);
       boolean isCurrent =
           !isFinished
               && !hasOtherBackup
               && store.isPresent()
-              && store.get().record(guest.getKey()).isPresent();
+              && store.get().record(uuid).isPresent();
+      boolean isLocal = defined.isPresent() && isLocal(name);
       guests.add(
           new RestoredGuest(
-              guest.getKey(),
-              guest.getValue(),
+              uuid,
+              name,
               record,
               isCurrent,
-              defined.isPresent() && isLocal(guest.getValue()),
+              isLocal,
               defined,
               modified(record, defined),
               restoredTo));
@@ -124,17 +126,15 @@ public record GuestRecovery(
             .filter(
                 it -> !it.guest().hostBinding().isEmpty() && !it.run().machine().equals(machine))
             .isPresent();
-    Stream.of(
-            record.map(it -> it.guest().disks()),
-            record.map(it -> it.guest().backingImages()),
-            defined.map(Definition.Local::disks))
-        .flatMap(Optional::stream)
-        .flatMap(List::stream)
-        .forEach(
-            image ->
-                modified(image)
-                    .or(() -> Optional.of(Instant.MAX).filter(_ -> isBoundElsewhere))
-                    .ifPresent(at -> times.put(image, at)));
+    List<String> images = new ArrayList<>();
+    record.ifPresent(it -> images.addAll(it.guest().disks()));
+    record.ifPresent(it -> images.addAll(it.guest().backingImages()));
+    defined.ifPresent(it -> images.addAll(it.disks()));
+    for (String image : images) {
+      modified(image)
+          .or(() -> Optional.of(Instant.MAX).filter(_ -> isBoundElsewhere))
+          .ifPresent(at -> times.put(image, at));
+    }
     return times;
   }
 
@@ -191,14 +191,10 @@ public record GuestRecovery(
       throws IOException {
     GuestStore.RecordWithArchive kept = kept(guest);
     Optional<String> xml = StartPlan.persistentIn(kept.archive());
+    Optional<String> recorded =
+        kept.archive().xml(GuestArchive.DEFINED).map(it -> new String(it, StandardCharsets.UTF_8));
     boolean isSame =
-        guest
-                .defined()
-                .map(Definition.Local::xml)
-                .equals(
-                    kept.archive()
-                        .xml(GuestArchive.DEFINED)
-                        .map(it -> new String(it, StandardCharsets.UTF_8)))
+        guest.defined().map(Definition.Local::xml).equals(recorded)
             && LibvirtFiles.count(SnapshotList.directoryOf(guest.name())) == 0
             && kept.archive().xml(GuestArchive.SNAPSHOTS).isEmpty();
     if (!isSame && guest.defined().isPresent()) {

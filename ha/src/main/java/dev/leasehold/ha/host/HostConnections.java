@@ -129,15 +129,11 @@ public final class HostConnections {
   /** Asks another host to try its connections to this one, with its own settings and keys. */
   private Optional<Problem> faultBack(String host) {
     // Another user's login would not show what root can do on that host.
+    String ssh = settings.usesOurSsh() ? SshKeys.PROGRAM : "ssh";
     List<String> lines =
         sshUri(host)
             .filter(it -> userOf(it).equals("root"))
-            .flatMap(
-                _ ->
-                    bySsh(
-                        settings.usesOurSsh() ? SshKeys.PROGRAM : "ssh",
-                        host,
-                        List.of("leasehold", "check", "--connection-to", here)))
+            .flatMap(_ -> bySsh(ssh, host, List.of("leasehold", "check", "--connection-to", here)))
             .map(command -> run(2 * LIMIT_SECONDS, command).lines())
             .orElse(List.of());
     return after(CAUSE, lines)
@@ -269,23 +265,18 @@ public final class HostConnections {
    * if {@code migrate_uri} does not use ssh.
    */
   private Optional<List<String>> bySsh(String ssh, String host, List<String> command) {
-    return sshUri(host)
-        .map(
-            uri ->
-                Stream.of(
-                        ssh,
-                        "-T",
-                        "-x",
-                        "-oBatchMode=yes",
-                        "-oConnectTimeout=" + LIMIT_SECONDS,
-                        "-oServerAliveInterval=" + LIMIT_SECONDS,
-                        uri.group("port") == null ? "" : "-p" + uri.group("port"),
-                        uri.group("user") == null ? "" : "-l" + uri.group("user"),
-                        "--",
-                        uri.group("host"),
-                        command.stream().map(ShellWord::of).collect(Collectors.joining(" ")))
-                    .filter(word -> !word.isEmpty())
-                    .toList());
+    Optional<Matcher> uri = sshUri(host);
+    if (uri.isEmpty()) {
+      return Optional.empty();
+    }
+    List<String> words = new ArrayList<>(List.of(ssh, "-T", "-x", "-oBatchMode=yes"));
+    words.add("-oConnectTimeout=" + LIMIT_SECONDS);
+    words.add("-oServerAliveInterval=" + LIMIT_SECONDS);
+    Optional.ofNullable(uri.get().group("port")).ifPresent(port -> words.add("-p" + port));
+    Optional.ofNullable(uri.get().group("user")).ifPresent(user -> words.add("-l" + user));
+    words.addAll(List.of("--", uri.get().group("host")));
+    words.add(command.stream().map(ShellWord::of).collect(Collectors.joining(" ")));
+    return Optional.of(words);
   }
 
   private Optional<Matcher> sshUri(String host) {

@@ -2,12 +2,14 @@
 package dev.leasehold.ha.host;
 
 import dev.leasehold.ha.host.DefinitionFiles.ParsedDefinition;
+import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.HugePages;
 import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.DirectoryScan;
+import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.HostNeeds.Need;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
@@ -16,6 +18,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -366,16 +369,13 @@ public final class HostInventory {
   /** Returns the names of the guests that are defined here. */
   Map<UUID, String> definedNames() {
     Map<UUID, String> names = new HashMap<>();
-    defined()
-        .namesByUuid()
-        .forEach(
-            (uuid, name) -> {
-              try {
-                names.put(UUID.fromString(uuid), name);
-              } catch (IllegalArgumentException e) {
-                // libvirt has not written this file, so it defines no guest.
-              }
-            });
+    for (Map.Entry<String, String> guest : defined().namesByUuid().entrySet()) {
+      try {
+        names.put(UUID.fromString(guest.getKey()), guest.getValue());
+      } catch (IllegalArgumentException e) {
+        // libvirt has not written this file, so it defines no guest.
+      }
+    }
     return names;
   }
 
@@ -401,32 +401,24 @@ public final class HostInventory {
   /** Returns the definition that has a guest's name and another UUID, if this host has one. */
   public Optional<Namesake> namesakeOf(GuestRecord guest) {
     String name = guest.guest().name();
-    if (!defines(name) || !defined().hasOtherCalled(name, guest.uuid().toString())) {
+    if (!defined().hasOtherCalled(name, guest.uuid().toString())) {
       return Optional.empty();
     }
-    Path saved = root.resolve("var/lib/libvirt/qemu/save");
     return defined()
         .parsed()
-        .computeIfAbsent(name, this::parse)
+        .computeIfAbsent(name, _ -> DefinitionFiles.readIn(root.resolve("etc/libvirt/qemu"), name))
         .filter(it -> !it.domain().uuid().equals(guest.uuid()))
-        .map(
-            it ->
-                new Namesake(
-                    guest,
-                    it.domain().uuid(),
-                    it.file(),
-                    Stream.of(
-                            it.file().disks(),
-                            GuestDisks.unprotected(it.domain(), _ -> false),
-                            it.domain().unresolvedVolumes())
-                        .flatMap(List::stream)
-                        .toList(),
-                    process(name).isPresent(),
-                    LibvirtFiles.changed(saved, name + ".save").isPresent()));
+        .map(it -> namesake(guest, it.domain(), it.file()));
   }
 
-  private Optional<ParsedDefinition> parse(String name) {
-    return DefinitionFiles.readIn(root.resolve("etc/libvirt/qemu"), name);
+  private Namesake namesake(GuestRecord guest, Domain domain, Definition.Local file) {
+    List<String> disks = new ArrayList<>(file.disks());
+    disks.addAll(GuestDisks.unprotected(domain, _ -> false));
+    disks.addAll(domain.unresolvedVolumes());
+    boolean hasProcess = process(file.name()).isPresent();
+    Path saved = root.resolve("var/lib/libvirt/qemu/save");
+    boolean hasMemory = LibvirtFiles.changed(saved, file.name() + ".save").isPresent();
+    return new Namesake(guest, domain.uuid(), file, disks, hasProcess, hasMemory);
   }
 
   /** Says why a namesake keeps its guest from this host; empty if it would be put aside. */

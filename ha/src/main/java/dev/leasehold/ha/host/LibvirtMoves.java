@@ -17,6 +17,7 @@ import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ha.record.RequestOutcome.Code;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.libvirt.client.DomainState;
@@ -34,6 +35,7 @@ import dev.leasehold.libvirt.leases.Guest;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -110,16 +112,11 @@ public final class LibvirtMoves implements GuestMoves {
     return Virsh.at(settings().uriOf(host));
   }
 
-  private static Optional<GuestFiles> process(Guest guest) {
-    return GuestFiles.of(guest.name())
-        .filter(it -> it.uuid().equals(guest.uuid()) && it.pid() == guest.pid());
-  }
-
   // ---- before a move ----
 
   @Override
   public Optional<Mobility> mobility(Guest guest) {
-    return process(guest)
+    return GuestFiles.ofProcess(guest)
         .map(
             files ->
                 new Mobility(
@@ -156,18 +153,14 @@ public final class LibvirtMoves implements GuestMoves {
   @Override
   public List<Connection> connect(List<String> hosts, boolean triesWayBack) {
     returns = new ReturnCheck(here, clock::bootNanos);
-    return new HostConnections(settings(), hostName)
-        .attempt(hosts, triesWayBack).stream()
-            .map(
-                tried ->
-                    new Connection(
-                        tried.host(),
-                        tried.outward().isEmpty(),
-                        tried
-                            .problems()
-                            .map(it -> Code.CONNECTION_FAILS.of(it.cause(), it.remedy()))
-                            .toList()))
-            .toList();
+    List<Connection> connections = new ArrayList<>();
+    for (HostConnections.Attempt tried :
+        new HostConnections(settings(), hostName).attempt(hosts, triesWayBack)) {
+      List<RequestOutcome> faults =
+          tried.problems().map(it -> Code.CONNECTION_FAILS.of(it.cause(), it.remedy())).toList();
+      connections.add(new Connection(tried.host(), tried.outward().isEmpty(), faults));
+    }
+    return connections;
   }
 
   @Override
@@ -240,16 +233,10 @@ public final class LibvirtMoves implements GuestMoves {
       String file = "migrating-" + uuid;
       recordsIn(directory).replace(file, running.getBytes(StandardCharsets.UTF_8));
       MaintenanceSettings settings = settings();
-      return new Watched(
-          guest,
-          images,
-          file,
-          here.migrate(
-              uuid,
-              settings.uriOf(host),
-              directory.resolve(file),
-              persistent,
-              settings.optionsFor(host)));
+      String uri = settings.uriOf(host);
+      Libvirt.Migration migration =
+          here.migrate(uuid, uri, directory.resolve(file), persistent, settings.optionsFor(host));
+      return new Watched(guest, images, file, migration);
     };
   }
 
@@ -271,7 +258,7 @@ public final class LibvirtMoves implements GuestMoves {
     @Override
     public boolean isDone() throws LibvirtException {
       if (!hasBegun) {
-        Optional<DomainStatus> status = process(guest).map(GuestFiles::status);
+        Optional<DomainStatus> status = GuestFiles.ofProcess(guest).map(GuestFiles::status);
         hasBegun = status.map(DomainStatus::migrates).orElse(true);
         // A snapshot may have come before libvirt began. The destination would get the old images.
         if (status.filter(it -> !images.hasSameDisks(it)).isPresent()) {
@@ -354,7 +341,8 @@ public final class LibvirtMoves implements GuestMoves {
    */
   private static boolean hasOlderDefinition(Guest guest, Optional<GuestRecord> record) {
     String name = guest.name();
-    List<String> below = process(guest).map(GuestFiles::backingImages).orElse(List.of());
+    List<String> below =
+        GuestFiles.ofProcess(guest).map(GuestFiles::backingImages).orElse(List.of());
     return !Collections.disjoint(GuestFiles.definedDisks(name), below)
         || record
             .flatMap(
@@ -423,8 +411,7 @@ public final class LibvirtMoves implements GuestMoves {
   @Override
   public Optional<String> obstacleOfOwnDisks(RecordWithArchive kept) throws IOException {
     DiskIdentities here = new DiskIdentities(Path.of(config.diskLeaseDir()));
-    return StartPlan.persistentIn(kept.archive())
-        .flatMap(xml -> GuestFiles.parse(xml.getBytes(StandardCharsets.UTF_8)))
+    return StartPlan.persistentDomainIn(kept.archive())
         .flatMap(it -> here.refusal(kept.record().withDisksOf(it), it, /* isSameHost= */ true));
   }
 

@@ -210,9 +210,7 @@ public final class LocalGuests implements LocalProcesses {
 
   @Override
   public Optional<GuestProcess> find(Guest guest) {
-    return GuestFiles.of(guest.name())
-        .filter(it -> it.uuid().equals(guest.uuid()) && it.pid() == guest.pid())
-        .map(this::processOf);
+    return GuestFiles.ofProcess(guest).map(this::processOf);
   }
 
   @Override

@@ -91,11 +91,6 @@ public final class OpenImages {
     return parse(xml).withChainsOf(running, ConfigFiles.RUNNING_GUESTS).text();
   }
 
-  /** Whether libvirt would read no header for a result of {@link #withChains}. */
-  public static boolean namesAllImages(String xml) throws IOException {
-    return parse(xml).openChain(ConfigFiles.RUNNING_GUESTS).isEmpty();
-  }
-
   /**
    * Says why a start by a result of {@link #withChains} would open other files than the guest has
    * had. The guest may have ended meanwhile.

@@ -26,6 +26,7 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -156,11 +157,8 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
     // Only a disk that is being attached can be a new file. QEMU still has the old file of any
     // other path open, and libvirt must not wait for a CD whose storage hangs.
     List<DiskIdentity> known =
-        before
-            .filter(_ -> history.isSameProcess())
-            .map(it -> it.guest().identities())
-            .orElse(List.of())
-            .stream()
+        before.filter(_ -> history.isSameProcess()).stream()
+            .flatMap(it -> it.guest().identities().stream())
             .filter(it -> !history.newDisk().equals(Optional.of(it.path())))
             .toList();
     List<String> had = before.map(it -> it.guest().disks()).orElse(List.of());
@@ -195,17 +193,16 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
    */
   static Definition afterUnplugging(
       Definition before, List<String> had, String definedXml, String runningXml) {
-    Map<String, String> defined = drivesIn(definedXml);
     Map<String, String> live = drivesIn(runningXml);
-    return before.withUnplugged(
-        defined.keySet().stream()
-            .filter(
-                drive ->
-                    before.unplugged().contains(defined.get(drive))
-                        || (had.contains(defined.get(drive)) && !live.containsKey(drive)))
-            .map(defined::get)
-            .filter(disk -> !live.containsValue(disk))
-            .toList());
+    List<String> unplugged = new ArrayList<>();
+    for (Map.Entry<String, String> drive : drivesIn(definedXml).entrySet()) {
+      String disk = drive.getValue();
+      boolean hasLostDrive = had.contains(disk) && !live.containsKey(drive.getKey());
+      if ((hasLostDrive || before.unplugged().contains(disk)) && !live.containsValue(disk)) {
+        unplugged.add(disk);
+      }
+    }
+    return before.withUnplugged(unplugged);
   }
 
   private static Map<String, String> drivesIn(String xml) {

@@ -100,20 +100,14 @@ public record RestoredGuest(
       return Optional.of("its disks are older than its record");
     }
     List<String> here = defined.map(Definition.Local::disks).orElse(List.of());
-    return first(
-            Stream.concat(images.stream(), here.stream()).toList(),
-            it -> !isCurrent && modifiedAt(it).isAfter(restoredTo.plus(TOLERANCE)),
-            "its image %s may be newer than its record")
-        .or(
-            () ->
-                first(
-                    here,
-                    it ->
-                        !isCurrent
-                            && modified.containsKey(it)
-                            && !images.contains(it)
-                            && !known.guest().formerDisks().contains(it),
-                    "its record does not know its image %s"));
+    List<String> all = Stream.concat(images.stream(), here.stream()).toList();
+    List<String> former = known.guest().formerDisks();
+    Predicate<String> isNewer = it -> modifiedAt(it).isAfter(restoredTo.plus(TOLERANCE));
+    Predicate<String> isUnknown =
+        it -> modified.containsKey(it) && !images.contains(it) && !former.contains(it);
+    return first(all, isNewer, "its image %s may be newer than its record")
+        .or(() -> first(here, isUnknown, "its record does not know its image %s"))
+        .filter(_ -> !isCurrent);
   }
 
   private Instant modifiedAt(String image) {

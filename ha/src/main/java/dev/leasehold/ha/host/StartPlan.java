@@ -158,6 +158,11 @@ public record StartPlan(
         .map(it -> DomainXml.withoutImpliedParts(new String(it, StandardCharsets.UTF_8)));
   }
 
+  /** Parses the result of {@link #persistentIn}. */
+  static Optional<Domain> persistentDomainIn(GuestArchive archive) throws IOException {
+    return persistentIn(archive).flatMap(it -> Domain.parse(it, GuestFiles.DEFINITIONS));
+  }
+
   /**
    * Returns the persistent definition for a host that fetches a stopped guest. As in a failover, it
    * loses a CD whose path leads to another medium on this host, such as the cloud-init data of

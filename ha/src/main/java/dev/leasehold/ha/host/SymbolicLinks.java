@@ -26,7 +26,7 @@ import java.util.stream.Stream;
  * Finds the {@link PathLinks} of a guest's paths on this host. The methods block for as long as the
  * storage of the paths does.
  */
-final class SymbolicLinks {
+record SymbolicLinks(Path leases, DiskFacts facts) {
   private static final Path ROOT = Path.of("/");
 
   /** The most links that the kernel follows in one path. */
@@ -37,17 +37,9 @@ final class SymbolicLinks {
 
   private static final String UNREADABLE = "a link that cannot be read";
 
-  private final Path leases;
-  private final DiskFacts facts;
-
   /** Examines the real host, whose lease directory is given. */
   SymbolicLinks(Path leases) {
     this(leases, new DiskFacts());
-  }
-
-  SymbolicLinks(Path leases, DiskFacts facts) {
-    this.leases = leases;
-    this.facts = facts;
   }
 
   /**

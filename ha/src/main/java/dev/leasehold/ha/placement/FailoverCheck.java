@@ -98,25 +98,21 @@ public final class FailoverCheck {
                   Topic.FAILOVER.warning(
                       ProblemKind.HOST_LOSS_NOT_COVERED, guest + verdict + it.cause(), it.remedy()))
           .ifPresent(problem -> findings.add(problem.with(Field.HOST, host)));
-      choice
-          .target()
-          .filter(target -> target.verdicts().ejects(choice.guest()))
-          .ifPresent(
-              target ->
-                  findings.add(
-                      ok(
-                          ("%s would fail over to %s with an empty CD drive, because that host"
-                               + " lacks the CD image; if the guest needs the CD, put its image on"
-                               + " the shared storage")
-                              .formatted(guest, target.host()))));
-      if (choice.isBesideMate()) {
+      if (choice.target().isEmpty()) {
+        continue;
+      }
+      String failsOver = guest + " would fail over to " + choice.target().get().host();
+      if (choice.target().get().verdicts().ejects(choice.guest())) {
         findings.add(
             ok(
-                "%s would fail over to %s, although that host has another guest of the group %s"
-                    .formatted(
-                        guest,
-                        choice.target().orElseThrow().host(),
-                        facts.policyOf(choice.guest()).apart())));
+                failsOver
+                    + " with an empty CD drive, because that host lacks the CD image; if the guest"
+                    + " needs the CD, put its image on the shared storage"));
+      }
+      if (choice.isBesideMate()) {
+        String group = facts.policyOf(choice.guest()).apart();
+        findings.add(
+            ok(failsOver + ", although that host has another guest of the group " + group));
       }
     }
     return findings;

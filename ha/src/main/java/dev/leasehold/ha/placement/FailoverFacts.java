@@ -90,6 +90,11 @@ public record FailoverFacts(
         .toList();
   }
 
+  /** Returns the offer of the named host, if failover works there now. */
+  public Optional<Offer> liveOfferOf(String host) {
+    return liveOffers().stream().filter(it -> it.host().equalsIgnoreCase(host)).findFirst();
+  }
+
   /** Returns the offer of the live host that is restarting a guest now. */
   Optional<Offer> starterOf(GuestRecord guest) {
     return guest

@@ -168,16 +168,11 @@ public final class MovePlan {
    */
   public Step next(Guest guest, long memory, Mobility mobility, Optional<MoveCause> failure) {
     Optional<GuestRecord> record = recordOf(guest, facts, request.machine());
+    String boundBy = record.map(it -> it.guest().hostBinding()).orElse(mobility.hostBinding());
     Optional<MoveCause> obstacle =
         mobility
             .obstacleToAnyMove()
-            .or(
-                () ->
-                    record
-                        .map(it -> it.guest().hostBinding())
-                        .or(() -> Optional.of(mobility.hostBinding()))
-                        .filter(it -> !it.isEmpty())
-                        .map(Code.BOUND::of));
+            .or(() -> Optional.of(Code.BOUND.of(boundBy)).filter(_ -> !boundBy.isEmpty()));
     if (obstacle.isPresent()) {
       return new Stay(failure, obstacle.get(), false);
     }
@@ -328,13 +323,10 @@ public final class MovePlan {
 
   private Step unchecked(long memory, Mobility mobility, Optional<MoveCause> cause, String host) {
     if (cause.isEmpty()) {
+      Optional<String> medium =
+          mobility.localMedium().filter(_ -> mobility.has(Limit.REQUIRED_MEDIUM));
       return new Migrate(
-          host,
-          mobility
-              .localMedium()
-              .filter(_ -> mobility.has(Limit.REQUIRED_MEDIUM))
-              .map("if that host has its CD "::concat),
-          overfills(host, memory));
+          host, medium.map("if that host has its CD "::concat), overfills(host, memory));
     }
     return new Stay(cause, Code.NO_RECORD.of(), false);
   }

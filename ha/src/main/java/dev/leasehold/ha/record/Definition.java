@@ -134,17 +134,7 @@ public record Definition(
 
   /** Returns this definition for a guest that has been stopped and undefined since a time. */
   public Definition deletedSince(Instant time) {
-    return new Definition(
-        autostart,
-        hasAutostartThere,
-        presence,
-        definedOn,
-        Optional.of(time),
-        hardware,
-        written,
-        edited,
-        unplugged,
-        leftovers);
+    return with(presence, Optional.of(time), unplugged, leftovers);
   }
 
   /**
@@ -155,36 +145,21 @@ public record Definition(
   public Definition present(boolean there) {
     return deleted.isEmpty()
         ? this
-        : new Definition(
-            autostart,
-            hasAutostartThere,
-            there ? Presence.DEFINED : presence,
-            definedOn,
-            Optional.empty(),
-            hardware,
-            written,
-            edited,
-            unplugged,
-            leftovers);
+        : with(there ? Presence.DEFINED : presence, Optional.empty(), unplugged, leftovers);
   }
 
   /** Returns this definition with other {@link #unplugged} disks. */
   public Definition withUnplugged(List<String> disks) {
-    return new Definition(
-        autostart,
-        hasAutostartThere,
-        presence,
-        definedOn,
-        deleted,
-        hardware,
-        written,
-        edited,
-        disks,
-        leftovers);
+    return with(presence, deleted, disks, leftovers);
   }
 
   /** Returns this definition with other {@link #leftovers}. */
   public Definition with(Leftovers next) {
+    return with(presence, deleted, unplugged, next);
+  }
+
+  private Definition with(
+      Presence presence, Optional<Instant> deleted, List<String> unplugged, Leftovers leftovers) {
     return new Definition(
         autostart,
         hasAutostartThere,
@@ -195,7 +170,7 @@ public record Definition(
         written,
         edited,
         unplugged,
-        next);
+        leftovers);
   }
 
   /** Whether a definition lacks a change of the hardware that was made on another host. */

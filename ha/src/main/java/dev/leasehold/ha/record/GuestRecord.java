@@ -54,20 +54,6 @@ public record GuestRecord(
     restarts = List.copyOf(restarts);
   }
 
-  /** Creates the record of a guest that is not being moved cold. */
-  public GuestRecord(
-      Traits guest,
-      Run run,
-      List<RecordedLease> leases,
-      List<CountedRestart> restarts,
-      boolean hasRestartAttempt,
-      Optional<Member> starter,
-      Optional<FirmwareVersion> firmware,
-      Home home) {
-    this(
-        guest, run, leases, restarts, hasRestartAttempt, starter, firmware, home, Optional.empty());
-  }
-
   /**
    * What the definition of the guest says.
    *
@@ -108,21 +94,8 @@ public record GuestRecord(
 
     /** Returns these traits with another name and definition. */
     public Traits defined(String newName, Definition next) {
-      return new Traits(
-          uuid,
-          newName,
-          wantsRestart,
-          next,
-          memory,
-          disks,
-          unleasedDisks,
-          backingImages,
-          formerDisks,
-          identities,
-          paths,
-          hostBinding,
-          unfitReason,
-          digest);
+      return with(
+          newName, wantsRestart, next, memory, identities, hostBinding, unfitReason, digest);
     }
 
     /**
@@ -130,59 +103,18 @@ public record GuestRecord(
      * disks are other files.
      */
     public Traits withoutIdentities() {
-      return new Traits(
-          uuid,
-          name,
-          wantsRestart,
-          definition,
-          memory,
-          disks,
-          unleasedDisks,
-          backingImages,
-          formerDisks,
-          identities.stream().filter(it -> !it.withLeases()).toList(),
-          paths,
-          hostBinding,
-          unfitReason,
-          digest);
+      return examined(
+          memory, identities.stream().filter(it -> !it.withLeases()).toList(), hostBinding);
     }
 
     /** Returns these traits with what a host has found out about a guest that is shut off. */
     public Traits examined(long newMemory, List<DiskIdentity> found, String boundBy) {
-      return new Traits(
-          uuid,
-          name,
-          wantsRestart,
-          definition,
-          newMemory,
-          disks,
-          unleasedDisks,
-          backingImages,
-          formerDisks,
-          found,
-          paths,
-          boundBy,
-          unfitReason,
-          digest);
+      return with(name, wantsRestart, definition, newMemory, found, boundBy, unfitReason, digest);
     }
 
     /** Returns these traits with another value of {@link #unfitReason}. */
     public Traits withUnfit(Optional<UnfitReason> why) {
-      return new Traits(
-          uuid,
-          name,
-          wantsRestart,
-          definition,
-          memory,
-          disks,
-          unleasedDisks,
-          backingImages,
-          formerDisks,
-          identities,
-          paths,
-          hostBinding,
-          why,
-          digest);
+      return with(name, wantsRestart, definition, memory, identities, hostBinding, why, digest);
     }
 
     /**
@@ -192,10 +124,25 @@ public record GuestRecord(
      */
     public Traits packed(
         boolean isWanted, Optional<String> fault, Optional<UnfitReason> why, long ofArchive) {
+      String boundBy = fault.orElse(hostBinding);
+      Optional<UnfitReason> unfit = unfitReason.or(() -> why);
+      return with(name, isWanted, definition, memory, identities, boundBy, unfit, ofArchive);
+    }
+
+    /** Returns the traits of the same guest with the same disks and paths. */
+    private Traits with(
+        String name,
+        boolean wantsRestart,
+        Definition definition,
+        long memory,
+        List<DiskIdentity> identities,
+        String hostBinding,
+        Optional<UnfitReason> unfitReason,
+        long digest) {
       return new Traits(
           uuid,
           name,
-          isWanted,
+          wantsRestart,
           definition,
           memory,
           disks,
@@ -204,9 +151,9 @@ public record GuestRecord(
           formerDisks,
           identities,
           paths,
-          fault.orElse(hostBinding),
-          unfitReason.or(() -> why),
-          ofArchive);
+          hostBinding,
+          unfitReason,
+          digest);
     }
 
     /** Returns the traits of a guest with HA of which only its disks are known. */
@@ -260,63 +207,27 @@ public record GuestRecord(
       Optional<Halt> halt,
       boolean isArrival) {
 
-    /** Creates a run that has recorded itself. */
-    public Run(
-        String machine,
-        String host,
-        Member member,
-        boolean watchdog,
-        int fireTimeout,
-        RunId id,
-        Instant since,
-        Instant disksSince,
-        boolean paused,
-        End end,
-        Optional<Halt> halt) {
-      this(
-          machine,
-          host,
-          member,
-          watchdog,
-          fireTimeout,
-          id,
-          since,
-          disksSince,
-          paused,
-          end,
-          halt,
-          false);
-    }
-
     /** The process id of the guest's QEMU. */
     public int pid() {
       return id.pid();
     }
 
-    /** Creates a run that is not halted, without the start time of the guest's QEMU process. */
-    public Run(
-        String machine,
-        String host,
-        Member member,
-        boolean watchdog,
-        int fireTimeout,
-        int pid,
-        Instant since,
-        Instant disksSince,
-        boolean paused,
-        End end) {
-      this(
+    /** Returns the run that stands for a stopped guest which has had no process on a host. */
+    private static Run none(
+        String machine, String host, Member member, Instant since, Instant disksSince) {
+      return new Run(
           machine,
           host,
           member,
-          watchdog,
-          fireTimeout,
-          RunId.ofPid(pid),
+          false,
+          0,
+          RunId.ofPid(0),
           since,
           disksSince,
-          paused,
-          end,
-          Optional.empty());
+          false,
+          End.ON_PURPOSE,
+          Optional.empty(),
+          false);
     }
   }
 
@@ -366,15 +277,22 @@ public record GuestRecord(
 
   /** Returns the first record of a guest that has no firmware state. */
   public static GuestRecord of(Traits guest, Run run, List<RecordedLease> leases) {
+    return ofRun(guest, run, leases, List.of(), Optional.empty(), Home.PRESENT_HOST);
+  }
+
+  /**
+   * Returns the record of a run that no host has tried to restart, and that is not being moved
+   * cold.
+   */
+  private static GuestRecord ofRun(
+      Traits guest,
+      Run run,
+      List<RecordedLease> leases,
+      List<CountedRestart> restarts,
+      Optional<FirmwareVersion> firmware,
+      Home home) {
     return new GuestRecord(
-        guest,
-        run,
-        leases,
-        List.of(),
-        false,
-        Optional.empty(),
-        Optional.empty(),
-        Home.PRESENT_HOST);
+        guest, run, leases, restarts, false, Optional.empty(), firmware, home, Optional.empty());
   }
 
   /**
@@ -382,8 +300,8 @@ public record GuestRecord(
    * still without its definition.
    */
   public static GuestRecord unrun(UUID guest, String machine, String host, Member member) {
-    Instant never = Instant.EPOCH;
-    Run none = new Run(machine, host, member, false, 0, 0, never, never, false, End.ON_PURPOSE);
+
+    Run none = Run.none(machine, host, member, Instant.EPOCH, Instant.EPOCH);
     return of(Traits.of(guest, "", 0, List.of()), none, List.of()).withoutHa();
   }
 
@@ -484,15 +402,7 @@ public record GuestRecord(
   public GuestRecord arrivedAt(
       Run arrival, List<RecordedLease> held, Optional<Definition.Local> local, Home next) {
     Definition moved = guest.definition().next(local, arrival.machine(), false, run.since());
-    return new GuestRecord(
-        guest.defined(guest.name(), moved),
-        arrival,
-        held,
-        restarts,
-        false,
-        Optional.empty(),
-        firmware,
-        next);
+    return ofRun(guest.defined(guest.name(), moved), arrival, held, restarts, firmware, next);
   }
 
   /** Returns this record for a guest that no host is to restart, whether it has ended or not. */
@@ -550,27 +460,9 @@ public record GuestRecord(
             .definition()
             .with(leftovers().leaving(run.machine()))
             .next(Optional.of(local), machine, false, local.written());
-    Run none =
-        new Run(
-            machine,
-            host,
-            run.member(),
-            false,
-            0,
-            0,
-            local.written(),
-            run.disksSince(),
-            false,
-            End.ON_PURPOSE);
-    return new GuestRecord(
-        guest.defined(guest.name(), moved),
-        none,
-        leases,
-        restarts,
-        false,
-        Optional.empty(),
-        Optional.of(firmwareVersion()),
-        next);
+    Run none = Run.none(machine, host, run.member(), local.written(), run.disksSince());
+    Traits fetched = guest.defined(guest.name(), moved);
+    return ofRun(fetched, none, leases, restarts, Optional.of(firmwareVersion()), next);
   }
 
   /** Returns this record with another version of the firmware state. */
@@ -665,26 +557,10 @@ public record GuestRecord(
    * refuses a definition of it. It still names the version of the firmware state.
    */
   public GuestRecord forgotten() {
-    return new GuestRecord(
-        Traits.of(uuid(), guest.name(), 0, List.of())
-            .packed(false, Optional.empty(), Optional.empty(), 0),
-        new Run(
-            "",
-            "",
-            run.member(),
-            false,
-            0,
-            0,
-            run.since(),
-            run.disksSince(),
-            false,
-            End.ON_PURPOSE),
-        List.of(),
-        List.of(),
-        false,
-        Optional.empty(),
-        Optional.of(firmwareVersion()),
-        home);
+    Run none = Run.none("", "", run.member(), run.since(), run.disksSince());
+    Traits bare = Traits.of(uuid(), guest.name(), 0, List.of());
+    return ofRun(bare, none, List.of(), List.of(), Optional.of(firmwareVersion()), home)
+        .withoutHa();
   }
 
   /** Whether the guest is stopped, and its last host has no definition of it. */

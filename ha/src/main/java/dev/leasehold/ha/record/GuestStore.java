@@ -137,31 +137,6 @@ public final class GuestStore implements GuestRecords {
       Bulletin bulletin) {
     private static final Duration FRESH = Duration.ofMinutes(3);
 
-    /** Creates an offer that names no guest agents, and has an empty bulletin. */
-    public Offer(
-        String machine,
-        String host,
-        Member member,
-        Instant at,
-        MemoryCapacity room,
-        boolean fences,
-        Verdicts verdicts,
-        List<String> keys,
-        Optional<FailoverObstacle> obstacle) {
-      this(
-          machine,
-          host,
-          member,
-          at,
-          room,
-          fences,
-          verdicts,
-          keys,
-          obstacle,
-          List.of(),
-          Bulletin.EMPTY);
-    }
-
     /** Whether the host has renewed this offer so recently that its daemon probably still runs. */
     public boolean isFresh(Instant now) {
       return at.plus(FRESH).isAfter(now);
@@ -753,7 +728,12 @@ public final class GuestStore implements GuestRecords {
 
   @Override
   public Policy policy(String what) throws IOException {
-    Optional<Policy> stored = readFile(POLICY + what, policyRecords::read);
+    Optional<Policy> stored;
+    try {
+      stored = policyRecords.read(files(), POLICY + what);
+    } catch (DamagedRecordException | RecordDirectory.NoDirectoryException e) {
+      stored = Optional.empty();
+    }
     return (stored.isPresent() ? stored : lastSeen(POLICY + what)).orElse(Policy.DEFAULT);
   }
 
@@ -946,15 +926,6 @@ public final class GuestStore implements GuestRecords {
      * @throws DamagedRecordException if the file is refused
      */
     Optional<T> read(SealedFiles files, String name) throws IOException;
-  }
-
-  /** The content of a file; empty if the file is missing or refused. */
-  private <T> Optional<T> readFile(String name, Decoder<T> decoder) throws IOException {
-    try {
-      return decoder.read(files(), name);
-    } catch (DamagedRecordException | RecordDirectory.NoDirectoryException e) {
-      return Optional.empty();
-    }
   }
 
   /** The contents of the files of a listing. An empty listing needs no key. */

@@ -20,4 +20,9 @@ public record HugePages(long sizeKiB, long count) {
   String text() {
     return count + "x" + sizeKiB;
   }
+
+  /** Returns what is left of these pages once a guest has taken its own, if they have this size. */
+  HugePages less(HugePages taken) {
+    return taken.sizeKiB == sizeKiB ? new HugePages(sizeKiB, count - taken.count) : this;
+  }
 }

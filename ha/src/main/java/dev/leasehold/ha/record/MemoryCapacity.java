@@ -74,16 +74,8 @@ public record MemoryCapacity(long total, long memory, List<HugePages> hugePages)
 
   /** Returns what is left of this room once a guest runs in it. */
   public MemoryCapacity less(long guestMemory, Optional<HugePages> guestPages) {
-    return new MemoryCapacity(
-        total,
-        memory - guestMemory,
-        hugePages.stream()
-            .map(
-                free ->
-                    guestPages
-                        .filter(pages -> pages.sizeKiB() == free.sizeKiB())
-                        .map(pages -> new HugePages(free.sizeKiB(), free.count() - pages.count()))
-                        .orElse(free))
-            .toList());
+    List<HugePages> left =
+        hugePages.stream().map(free -> guestPages.map(free::less).orElse(free)).toList();
+    return new MemoryCapacity(total, memory - guestMemory, left);
   }
 }

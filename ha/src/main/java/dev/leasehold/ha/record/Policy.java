@@ -54,13 +54,9 @@ public record Policy(
    * empty if it has none. Whoever has forged those parts cannot make a guest run.
    */
   public Optional<Policy> restrictionsAt(Instant now) {
+    Instant until = pauseAt(now).orElse(DEFAULT.pausedUntil);
     Policy restrictions =
-        new Policy(
-            pauseAt(now).orElse(DEFAULT.pausedUntil),
-            ha.filter(isOn -> !isOn),
-            drained,
-            apart,
-            Optional.empty());
+        new Policy(until, ha.filter(isOn -> !isOn), drained, apart, Optional.empty());
     return Optional.of(restrictions).filter(it -> !it.equals(DEFAULT));
   }
 

@@ -17,7 +17,7 @@ import java.util.Optional;
  * the replacement of a stolen key also discards the copies of policies that the thief may have
  * forged. Thread-safe.
  */
-final class PolicyRecords {
+record PolicyRecords(SerialMemory serials) {
   /**
    * The record kind of a policy. It is called "pause", although a policy has more than the pause.
    */
@@ -25,12 +25,6 @@ final class PolicyRecords {
 
   /** The newest policy that this host has seen under one name. */
   private record Copy(long serial, Policy policy) {}
-
-  private final SerialMemory serials;
-
-  PolicyRecords(SerialMemory serials) {
-    this.serials = serials;
-  }
 
   /**
    * Reads a policy from the storage; empty if there is none, and this host has never seen one.

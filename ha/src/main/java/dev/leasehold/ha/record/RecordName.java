@@ -52,16 +52,11 @@ record RecordName(UUID guest, long epoch, String id, Role role) {
     if (!parts.matches()) {
       return Optional.empty();
     }
+    UUID guest = UUID.fromString(parts.group(1));
     return Arrays.stream(Role.values())
         .filter(role -> role.suffix.equals(parts.group(4)))
         .findFirst()
-        .map(
-            role ->
-                new RecordName(
-                    UUID.fromString(parts.group(1)),
-                    Long.parseLong(parts.group(2)),
-                    parts.group(3),
-                    role));
+        .map(role -> new RecordName(guest, Long.parseLong(parts.group(2)), parts.group(3), role));
   }
 
   /** Returns the name as the storage has it. */

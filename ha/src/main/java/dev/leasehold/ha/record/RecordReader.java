@@ -88,25 +88,20 @@ final class RecordReader {
      * lower record has. No order can keep both a stop and that state if each has missed the other.
      */
     private boolean lacksFirmwareOf(Newest lower) {
-      return record
-          .firmware()
-          .filter(own -> !own.isFinal())
-          .flatMap(
-              own ->
-                  lower
-                      .record
-                      .firmware()
-                      .filter(it -> it.isFinal() && it.isOf(own.machine(), own.run())))
-          .isPresent();
+      Optional<FirmwareVersion> own = record.firmware().filter(it -> !it.isFinal());
+      Optional<FirmwareVersion> last = lower.record.firmware().filter(FirmwareVersion::isFinal);
+      return own.isPresent()
+          && last.isPresent()
+          && last.get().isOf(own.get().machine(), own.get().run());
     }
 
     private Newest withFirmwareOf(Newest lower) throws IOException {
-      return new Newest(
-          record.with(lower.record.firmwareVersion()),
-          archive.withFirmwareOf(lower.archive),
-          version,
-          replacedSerial,
-          isFormer);
+      return with(
+          record.with(lower.record.firmwareVersion()), archive.withFirmwareOf(lower.archive));
+    }
+
+    private Newest with(GuestRecord other, GuestArchive itsArchive) {
+      return new Newest(other, itsArchive, version, replacedSerial, isFormer);
     }
   }
 
@@ -324,12 +319,7 @@ final class RecordReader {
     memory.remember(files, guest, newest.version(), newest.replacedSerial());
     boolean isWithdrawn = !names.of(Role.WITHDRAWAL).isEmpty();
     Newest counted =
-        new Newest(
-            isWithdrawn ? newest.record().withdrawn() : newest.record(),
-            newest.archive(),
-            newest.version(),
-            newest.replacedSerial(),
-            newest.isFormer());
+        isWithdrawn ? newest.with(newest.record().withdrawn(), newest.archive()) : newest;
     return new Reading(names, seen, Optional.of(counted), Optional.empty(), false);
   }
 

@@ -94,8 +94,7 @@ final class RecordWriter {
       RecordVersion first =
           RecordVersion.first(epoch + 1, RecordVersion.rankOf(next, read.record()), next, newId());
       // A write that has failed may still land, so its retry gets a higher version. The retry stays
-      // in
-      // the same epoch, because a higher epoch could hide the record of the guest's next run.
+      // in the same epoch, because a higher epoch could hide the record of the guest's next run.
       Pending failed = pending.get(next.uuid());
       version =
           failed == null || failed.version().epoch() < first.epoch()

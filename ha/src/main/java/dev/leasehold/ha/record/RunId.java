@@ -39,4 +39,9 @@ public record RunId(int pid, long startTicks) {
     return new RunId(
         fields.get("pid", Integer::parseInt), fields.find("pid_start", Long::parseLong).orElse(0L));
   }
+
+  /** Adds the fields that {@link #in} reads, and returns the given fields. */
+  public Fields putInto(Fields fields) {
+    return fields.put("pid", pid).put("pid_start", startTicks);
+  }
 }

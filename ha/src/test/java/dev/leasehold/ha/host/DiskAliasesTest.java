@@ -8,6 +8,7 @@ import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.Traits;
+import dev.leasehold.ha.record.RunId;
 import dev.leasehold.lease.Member;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -95,7 +96,18 @@ class DiskAliasesTest {
     return GuestRecord.of(
         traits,
         new GuestRecord.Run(
-            "m2", "kvm2", new Member(2, 1), true, 60, 42, then, then, false, End.NONE),
+            "m2",
+            "kvm2",
+            new Member(2, 1),
+            true,
+            60,
+            RunId.ofPid(42),
+            then,
+            then,
+            false,
+            End.NONE,
+            Optional.empty(),
+            false),
         List.of());
   }
 

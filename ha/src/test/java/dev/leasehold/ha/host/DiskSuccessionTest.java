@@ -67,7 +67,8 @@ class DiskSuccessionTest {
                     false,
                     Optional.empty(),
                     Optional.empty(),
-                    Home.PRESENT_HOST)
+                    Home.PRESENT_HOST,
+                    Optional.empty())
                 .ended(End.ON_PURPOSE),
             GuestArchive.of(
                 Map.of(
@@ -258,7 +259,8 @@ class DiskSuccessionTest {
             false,
             Optional.empty(),
             Optional.empty(),
-            Home.PRESENT_HOST);
+            Home.PRESENT_HOST,
+            Optional.empty());
     String pivoted = xml(1024, "system", "new");
     assertThat(
             refusal(new RecordWithArchive(copying, kept.archive()), pivoted, LATER).orElseThrow())
@@ -343,7 +345,8 @@ class DiskSuccessionTest {
         false,
         Optional.empty(),
         Optional.empty(),
-        Home.PRESENT_HOST);
+        Home.PRESENT_HOST,
+        Optional.empty());
   }
 
   @Test

@@ -4,10 +4,13 @@ package dev.leasehold.ha.host;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.libvirt.domain.DomainStatus;
+import dev.leasehold.libvirt.domain.DomainXml;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -72,11 +75,18 @@ class OpenImagesTest {
     Files.move(Files.createFile(dir.resolve("new")), dir.resolve(file), REPLACE_EXISTING);
   }
 
+  /** Whether libvirt would read no header for a definition. */
+  private static boolean namesAllImages(String xml) {
+    return DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8))
+        .orElseThrow()
+        .openChain(ConfigFiles.RUNNING_GUESTS)
+        .isEmpty();
+  }
+
   @Test
   void theNextQemuIsToldWhereEachChainEnds() throws IOException {
-    assertThat(OpenImages.namesAllImages(definition(""))).isFalse();
-    assertThat(OpenImages.namesAllImages(images("<backingStore/>").withChains(definition(""))))
-        .isTrue();
+    assertThat(namesAllImages(definition(""))).isFalse();
+    assertThat(namesAllImages(images("<backingStore/>").withChains(definition("")))).isTrue();
     assertThat(images(CHAIN).withChains(definition("")))
         .contains("/template'></source><backingStore></backingStore>");
   }

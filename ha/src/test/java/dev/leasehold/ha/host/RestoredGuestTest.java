@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.ha.host.RestoredGuest.Treatment;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.RunId;
 import dev.leasehold.lease.Member;
 import java.time.Instant;
 import java.util.List;
@@ -38,11 +39,13 @@ class RestoredGuestTest {
                 new Member(1, 1),
                 true,
                 60,
-                7,
+                RunId.ofPid(7),
                 STARTED,
                 STARTED,
                 false,
-                GuestRecord.End.NONE),
+                GuestRecord.End.NONE,
+                Optional.empty(),
+                false),
             List.of(new GuestRecord.RecordedLease("lease", "/base", 1)));
     return new RestoredGuest(
         GUEST, "web", Optional.of(record), isCurrent, false, Optional.of(defined), images, BACKUP);

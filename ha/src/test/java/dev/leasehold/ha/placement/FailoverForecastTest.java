@@ -11,6 +11,7 @@ import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.ha.placement.Placement.Choice;
+import dev.leasehold.ha.record.Bulletin;
 import dev.leasehold.ha.record.CountedRestart;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
@@ -194,7 +195,9 @@ class FailoverForecastTest {
             false,
             old.verdicts(),
             List.of(),
-            Optional.empty()));
+            Optional.empty(),
+            List.of(),
+            Bulletin.EMPTY));
     assertThat(placed()).containsExactly("a kvm5");
   }
 
@@ -218,7 +221,9 @@ class FailoverForecastTest {
             false,
             verdicts,
             List.of(),
-            Optional.empty()));
+            Optional.empty(),
+            List.of(),
+            Bulletin.EMPTY));
     assertThat(placed()).containsExactly("a kvm2", "b kvm2", "c -");
   }
 
@@ -237,7 +242,9 @@ class FailoverForecastTest {
             false,
             fit.verdicts(),
             List.of(),
-            Optional.of(FailoverObstacle.LIBVIRT_UNRESPONSIVE)));
+            Optional.of(FailoverObstacle.LIBVIRT_UNRESPONSIVE),
+            List.of(),
+            Bulletin.EMPTY));
     assertThat(placed()).containsExactly("a kvm2");
   }
 

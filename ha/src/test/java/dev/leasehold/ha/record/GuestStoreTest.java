@@ -194,7 +194,8 @@ class GuestStoreTest {
             true,
             Optional.of(SampleRecords.KVM1),
             Optional.empty(),
-            Home.PRESENT_HOST),
+            Home.PRESENT_HOST,
+            Optional.empty()),
         archive);
     store.offer(
         new GuestStore.Offer(
@@ -214,7 +215,9 @@ class GuestStoreTest {
                         Optional.of("br0"),
                         true))),
             key.ids(),
-            Optional.empty()));
+            Optional.empty(),
+            List.of(),
+            Bulletin.EMPTY));
     store.change("m1", it -> it.withPause(THEN.plusSeconds(1)));
     Domain domain =
         GuestFiles.parse(
@@ -279,7 +282,8 @@ class GuestStoreTest {
             THEN,
             false,
             GuestRecord.End.NONE,
-            Optional.empty());
+            Optional.empty(),
+            false);
     GuestRecord moved =
         new GuestRecord(
                 WEB.guest(),
@@ -289,7 +293,8 @@ class GuestStoreTest {
                 false,
                 Optional.empty(),
                 Optional.empty(),
-                Home.PRESENT_HOST)
+                Home.PRESENT_HOST,
+                Optional.empty())
             .with(
                 new Leftovers(
                     Optional.of(THEN.plusNanos(1)), Map.of("m2", THEN.plusNanos(2), "m3", THEN)));

@@ -28,7 +28,9 @@ public final class SampleOffers {
         false,
         Verdicts.NONE,
         keys,
-        Optional.empty());
+        Optional.empty(),
+        List.of(),
+        Bulletin.EMPTY);
   }
 
   /**
@@ -61,6 +63,8 @@ public final class SampleOffers {
         fences,
         verdicts,
         List.of(),
-        Optional.empty());
+        Optional.empty(),
+        List.of(),
+        Bulletin.EMPTY);
   }
 }

@@ -40,14 +40,26 @@ public final class SampleRecords {
             Optional.empty(),
             digest),
         new GuestRecord.Run(
-            "m1", "kvm1", KVM1, true, 60, 42, THEN, THEN, false, GuestRecord.End.NONE),
+            "m1",
+            "kvm1",
+            KVM1,
+            true,
+            60,
+            RunId.ofPid(42),
+            THEN,
+            THEN,
+            false,
+            GuestRecord.End.NONE,
+            Optional.empty(),
+            false),
         (leases.length == 0 ? disks : List.of(leases))
             .stream().map(disk -> new GuestRecord.RecordedLease(disk, disk, 5)).toList(),
         List.of(),
         false,
         Optional.empty(),
         Optional.empty(),
-        Home.PRESENT_HOST);
+        Home.PRESENT_HOST,
+        Optional.empty());
   }
 
   /** The same guest on the host kvmN. */
@@ -59,11 +71,13 @@ public final class SampleRecords {
             new Member(host, 1),
             watchdog,
             60,
-            42,
+            RunId.ofPid(42),
             THEN,
             THEN,
             false,
-            GuestRecord.End.NONE);
+            GuestRecord.End.NONE,
+            Optional.empty(),
+            false);
     return new GuestRecord(
         guest.guest(),
         run,
@@ -72,7 +86,8 @@ public final class SampleRecords {
         false,
         Optional.empty(),
         Optional.empty(),
-        Home.PRESENT_HOST);
+        Home.PRESENT_HOST,
+        Optional.empty());
   }
 
   /** Guest web, with these disks. */
@@ -101,7 +116,8 @@ public final class SampleRecords {
         false,
         Optional.empty(),
         Optional.empty(),
-        Home.PRESENT_HOST);
+        Home.PRESENT_HOST,
+        Optional.empty());
   }
 
   public static GuestRecord of(String name) {

@@ -20,6 +20,7 @@ import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.ha.record.Bulletin;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecord.Run;
@@ -27,6 +28,7 @@ import dev.leasehold.ha.record.GuestRecord.Traits;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.MemoryCapacity;
+import dev.leasehold.ha.record.RunId;
 import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
@@ -177,17 +179,20 @@ public final class OtherHosts {
             host,
             run.watchdog(),
             run.fireTimeout(),
-            run.pid(),
+            RunId.ofPid(run.pid()),
             run.since(),
             run.disksSince(),
             run.paused(),
-            run.end()),
+            run.end(),
+            Optional.empty(),
+            false),
         List.of(lease),
         List.of(),
         false,
         Optional.empty(),
         Optional.empty(),
-        Home.PRESENT_HOST);
+        Home.PRESENT_HOST,
+        Optional.empty());
   }
 
   private void offerForEver() throws IOException, InterruptedException {
@@ -209,7 +214,9 @@ public final class OtherHosts {
               false,
               verdicts,
               store.keyIds(),
-              Optional.empty()));
+              Optional.empty(),
+              List.of(),
+              Bulletin.EMPTY));
       Thread.sleep(OFFER.dividedBy(hosts.size()));
     }
   }

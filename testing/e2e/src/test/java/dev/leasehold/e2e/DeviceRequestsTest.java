@@ -14,6 +14,7 @@ import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.RunId;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.DeviceLayout;
 import dev.leasehold.testkit.NeedsRoot;
@@ -94,7 +95,18 @@ class DeviceRequestsTest {
     return GuestRecord.of(
         GuestRecord.Traits.of(WEB, "web", 1, List.of("/web.raw")),
         new GuestRecord.Run(
-            "m2", "kvm2", new Member(2, 1), true, 60, 42, then, then, false, End.ON_PURPOSE),
+            "m2",
+            "kvm2",
+            new Member(2, 1),
+            true,
+            60,
+            RunId.ofPid(42),
+            then,
+            then,
+            false,
+            End.ON_PURPOSE,
+            Optional.empty(),
+            false),
         List.of());
   }
 }

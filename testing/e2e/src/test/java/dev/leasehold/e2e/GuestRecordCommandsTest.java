@@ -13,6 +13,7 @@ import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.RunId;
 import dev.leasehold.lease.Member;
 import dev.leasehold.testkit.NeedsRoot;
 import dev.leasehold.testkit.Waiting;
@@ -82,7 +83,18 @@ class GuestRecordCommandsTest {
     return GuestRecord.of(
         GuestRecord.Traits.of(uuid, "web", 1, List.of("/web")),
         new GuestRecord.Run(
-            "m2", "kvm2", new Member(2, 1), true, 60, 42, THEN, THEN, false, End.CRASHED),
+            "m2",
+            "kvm2",
+            new Member(2, 1),
+            true,
+            60,
+            RunId.ofPid(42),
+            THEN,
+            THEN,
+            false,
+            End.CRASHED,
+            Optional.empty(),
+            false),
         List.of());
   }
 
