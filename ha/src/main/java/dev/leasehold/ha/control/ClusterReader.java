@@ -3,6 +3,7 @@ package dev.leasehold.ha.control;
 
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.record.GuestRecord;
@@ -154,17 +155,12 @@ final class ClusterReader {
         same.filter(it -> !isUrgent && !areOffersDue && facts.hasSameGuestsAndPolicies(it.facts()))
             .map(ClusterSnapshot::forecast)
             .orElseGet(() -> new ClusterSnapshot.Forecast(facts));
+    long joinedAt = joinedAt(hosts.get(), now);
+    Map<Member, Long> freeAt = freeAt(hosts.get());
+    RestartPolicy ha = ports.daemon().haDefault();
     last =
         Optional.of(
-            new ClusterSnapshot(
-                now,
-                hosts.get(),
-                joinedAt(hosts.get(), now),
-                freeAt(hosts.get()),
-                facts,
-                forecast,
-                ports.daemon().haDefault(),
-                keys));
+            new ClusterSnapshot(now, hosts.get(), joinedAt, freeAt, facts, forecast, ha, keys));
     return true;
   }
 
@@ -184,14 +180,11 @@ final class ClusterReader {
 
   private Map<Member, Long> freeAt(MembershipView hosts) {
     Map<Member, Long> freeAt = new HashMap<>();
-    hosts
-        .all()
-        .forEach(
-            (member, liveness) -> {
-              if (liveness.isOverdue()) {
-                ports.cluster().freeAt(member).ifPresent(at -> freeAt.put(member, at));
-              }
-            });
+    for (Map.Entry<Member, Liveness> host : hosts.all().entrySet()) {
+      if (host.getValue().isOverdue()) {
+        ports.cluster().freeAt(host.getKey()).ifPresent(at -> freeAt.put(host.getKey(), at));
+      }
+    }
     return freeAt;
   }
 

@@ -814,14 +814,11 @@ final class GuestController {
     GuestRecord run = view.note().outage().orElseThrow().run();
     ledger.change(it -> it.withOutage(Optional.empty()));
     if (!RestartRules.isLeftToItsRecord(view, run)) {
-      String cause =
-          view.progress()
-              .attempts()
-              .failure()
-              .map(it -> "it cannot be started: " + it)
-              .orElse(
-                  "it is not defined on this host with the disks that it had, or somebody has had"
-                      + " one of them since");
+      Optional<String> failure = view.progress().attempts().failure();
+      String changed =
+          "it is not defined on this host with the disks that it had, or somebody has had one of"
+              + " them since";
+      String cause = failure.map(it -> "it cannot be started: " + it).orElse(changed);
       ports.warn(
           "guest %s is not restarted after the outage, because %s"
               .formatted(run.guest().name(), cause));

@@ -124,7 +124,7 @@ public record LeaseEvidence(
     }
   }
 
-  private static boolean isOf(Member host, HolderNote note) {
+  static boolean isOf(Member host, HolderNote note) {
     return note.hostId() == host.hostId() && note.generation() == host.generation();
   }
 
@@ -165,12 +165,9 @@ public record LeaseEvidence(
     // A guest that has shared the disk has an overlay on it, which a restart would destroy.
     boolean hasOverlay =
         notes.stream()
-            .anyMatch(
-                it ->
-                    it.lver() > lease.lver()
-                        && it.guestUuid()
-                            .filter(other -> !other.equals(record.uuid()))
-                            .isPresent());
+            .filter(it -> it.lver() > lease.lver())
+            .flatMap(it -> it.guestUuid().stream())
+            .anyMatch(other -> !other.equals(record.uuid()));
     if (hasOverlay
         || (own.isEmpty() && exclusive.filter(it -> it.lver() >= lease.lver()).isPresent())) {
       return LaterUse.OTHER_WRITER;
@@ -276,18 +273,14 @@ public record LeaseEvidence(
     List<Member> live = successors.stream().filter(it -> !hosts.liveness(it).isGone()).toList();
     boolean isLostUnrecorded =
         live.isEmpty() && (!successors.isEmpty() || (isAnyHandedOver && end != End.ON_PURPOSE));
-    return new LeaseEvidence(
-        untouched,
-        inUse,
-        isAnyHeld,
-        wasUsedElsewhere,
+    boolean hasEndedUnrecorded =
         (hasRun || hasReleasedAll)
             && untouched.isEmpty()
             && !isAnyHandedOver
             && !isLostUnrecorded
-            && states.size() == record.leases().size(),
-        live,
-        isLostUnrecorded);
+            && states.size() == record.leases().size();
+    return new LeaseEvidence(
+        untouched, inUse, isAnyHeld, wasUsedElsewhere, hasEndedUnrecorded, live, isLostUnrecorded);
   }
 
   /** Whether a successor has died since the leases were read. */

@@ -3,6 +3,7 @@ package dev.leasehold.ha.control;
 
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.placement.Mobility;
 import dev.leasehold.ha.placement.MovePlan;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.MoveCause;
@@ -41,16 +42,14 @@ record MovePlanner(Operation operation) {
   List<GuestProcess> chosenGuests() {
     Request request = operation.job.request();
     RequestDesk desk = operation.job.desk();
+    boolean isDrain = request.kind() == Request.Kind.DRAIN;
+    Comparator<Guest> order =
+        Comparator.comparing((Guest it) -> desk.controllerOf(it.uuid()).record().isEmpty())
+            .thenComparingInt(it -> operation.ports.settings().restarts().rank(it.name()))
+            .thenComparing(Guest::name);
     return desk.processes().stream()
-        .filter(
-            it ->
-                request.kind() == Request.Kind.DRAIN || it.guest().uuid().equals(request.subject()))
-        .sorted(
-            Comparator.<GuestProcess, Boolean>comparing(
-                    it -> desk.controllerOf(it.guest().uuid()).record().isEmpty())
-                .thenComparingInt(
-                    it -> operation.ports.settings().restarts().rank(it.guest().name()))
-                .thenComparing(it -> it.guest().name()))
+        .filter(it -> isDrain || it.guest().uuid().equals(request.subject()))
+        .sorted(Comparator.comparing(GuestProcess::guest, order))
         .toList();
   }
 
@@ -85,20 +84,7 @@ record MovePlanner(Operation operation) {
       MovePlan plan = new MovePlan(choices(facts, target, failed), facts, promisedMemory());
       List<MovePlan.Step> steps = new ArrayList<>();
       for (GuestProcess guest : guests) {
-        // Any look at such a guest's images might hang, and so might its migration.
-        if (operation.ports.daemon().lacksDisks(guest.guest().name())) {
-          MoveCause cause = MoveCause.Code.DISK_UNAVAILABLE.of(ShellWord.of(guest.guest().name()));
-          steps.add(new MovePlan.Stay(Optional.empty(), cause, false));
-          continue;
-        }
-        operation.examine(guest.guest());
-        steps.add(
-            operation
-                .moves()
-                .mobility(guest.guest())
-                .map(it -> plan.next(guest.guest(), guest.memory(), it, failure))
-                .orElse(
-                    new MovePlan.Stay(Optional.empty(), MoveCause.Code.PROCESS_GONE.of(), false)));
+        steps.add(stepOf(guest, plan, failure));
       }
       // After a stall, the other hosts look overdue until this host has read their renewals.
       boolean isAnyOverdue =
@@ -115,6 +101,21 @@ record MovePlanner(Operation operation) {
       operation.proceed("waiting for the other hosts to check the guests");
       operation.ports.tasks().sleep(Operation.POLL);
     }
+  }
+
+  private MovePlan.Step stepOf(GuestProcess process, MovePlan plan, Optional<MoveCause> failure)
+      throws IOException {
+    Guest guest = process.guest();
+    // Any look at such a guest's images might hang, and so might its migration.
+    if (operation.ports.daemon().lacksDisks(guest.name())) {
+      MoveCause cause = MoveCause.Code.DISK_UNAVAILABLE.of(ShellWord.of(guest.name()));
+      return new MovePlan.Stay(Optional.empty(), cause, false);
+    }
+    operation.examine(guest);
+    Optional<Mobility> mobility = operation.moves().mobility(guest);
+    return mobility.isPresent()
+        ? plan.next(guest, process.memory(), mobility.get(), failure)
+        : new MovePlan.Stay(Optional.empty(), MoveCause.Code.PROCESS_GONE.of(), false);
   }
 
   private MovePlan.Choices choices(FailoverFacts facts, Optional<String> target, Set<String> failed)

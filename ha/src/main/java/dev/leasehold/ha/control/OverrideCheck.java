@@ -100,7 +100,7 @@ final class OverrideCheck {
   /** A holder counts unless its note names another guest or a command. */
   private boolean mayBeGuest(Member host, Stream<HolderNote> notes) {
     return notes
-        .filter(it -> it.hostId() == host.hostId() && it.generation() == host.generation())
+        .filter(it -> LeaseEvidence.isOf(host, it))
         .max(Comparator.comparingLong(HolderNote::lver))
         .map(it -> it.guestUuid().equals(Optional.of(record.uuid())))
         .orElse(true);

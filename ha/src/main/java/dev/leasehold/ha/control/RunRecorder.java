@@ -315,8 +315,7 @@ final class RunRecorder {
       this.departure = ledger.departure(process.id());
       this.before = stored.filter(GuestRecord::hasRun).or(() -> written(guest.pid()));
       this.own =
-          before.filter(
-              it -> it.isOf(ports.machine(), process.id()) && !it.run().isArrival());
+          before.filter(it -> it.isOf(ports.machine(), process.id()) && !it.run().isArrival());
       List<RecordedLease> held = process.neededForRestart(ports.leasesOf(guest.pid()));
       this.leases =
           own.map(it -> RecordedLeases.withoutLeftImages(it, held, this::usesOrGets)).orElse(held);

@@ -280,15 +280,13 @@ final class Starter {
         heartbeat.or(() -> cluster.notDownAt(lost)).filter(_ -> !end.isUnintended());
     Optional<Long> seconds =
         since.map(at -> Math.max(0, Duration.between(at, ports.now()).toSeconds()));
-    String downtime =
-        seconds
-            .map(
-                it ->
-                    heartbeat.isPresent()
-                        ? ", and down for about %d s, since %s"
-                            .formatted(it, ports.daemon().shown(since.orElseThrow()))
-                        : ", and down for at most %d s".formatted(it))
-            .orElse("");
+    String downtime = "";
+    if (seconds.isPresent() && heartbeat.isPresent()) {
+      String shown = ports.daemon().shown(heartbeat.get());
+      downtime = ", and down for about %d s, since %s".formatted(seconds.get(), shown);
+    } else if (seconds.isPresent()) {
+      downtime = ", and down for at most %d s".formatted(seconds.get());
+    }
     String restarted =
         "guest %s was restarted on host %s; %s host %s%s"
             .formatted(name, ports.hostName(), loss, from, downtime);

@@ -235,15 +235,13 @@ public final class BackingFiles {
    */
   static boolean isLocal(Domain defined, LocalDisks local) {
     return GuestDisks.isLocal(defined, local)
-        && GuestDisks.images(defined).stream()
-            .flatMap(
-                top ->
-                    Stream.iterate(
-                            Optional.of(top),
-                            Optional::isPresent,
-                            it -> it.filter(local::isLocal).flatMap(BackingFiles::backingOf))
-                        .limit(MAX_CHAIN))
-            .allMatch(it -> local.isLocal(it.orElseThrow()));
+        && GuestDisks.images(defined).stream().allMatch(top -> isChainLocal(top, local, MAX_CHAIN));
+  }
+
+  private static boolean isChainLocal(String image, LocalDisks local, int maxImages) {
+    return local.isLocal(image)
+        && (maxImages == 1
+            || backingOf(image).map(it -> isChainLocal(it, local, maxImages - 1)).orElse(true));
   }
 
   private static Optional<String> backingOf(String image) {

@@ -151,12 +151,11 @@ public final class DefinitionFiles implements LocalDefinitions {
         boolean isOnce = link.endsWith(ONCE);
         if (isOnce || link.endsWith(ALWAYS)) {
           String name = link.substring(0, link.length() - (isOnce ? ONCE : ALWAYS).length());
-          GuestFiles.definitionOf(name)
-              .ifPresent(
-                  it ->
-                      due.put(
-                          it.uuid(),
-                          new GuestNote.Autostart(name, isOnce, !GuestDisks.leased(it).isEmpty())));
+          Optional<Domain> guest = GuestFiles.definitionOf(name);
+          if (guest.isPresent()) {
+            boolean needsLeases = !GuestDisks.leased(guest.get()).isEmpty();
+            due.put(guest.get().uuid(), new GuestNote.Autostart(name, isOnce, needsLeases));
+          }
         }
       }
     } catch (NoSuchFileException e) {

@@ -123,14 +123,11 @@ public final class DiskIdentities {
    */
   GuestRecord acceptingReplacedDisks(GuestRecord record) {
     GuestRecord.Traits guest = record.guest();
-    List<DiskIdentity> accepted =
-        guest.identities().stream()
-            .map(
-                had ->
-                    guest.disks().contains(had.path())
-                        ? find(had.path()).filter(had::isOnSameStorage).orElse(had)
-                        : had)
-            .toList();
+    List<DiskIdentity> accepted = new ArrayList<>();
+    for (DiskIdentity had : guest.identities()) {
+      boolean isDisk = guest.disks().contains(had.path());
+      accepted.add(isDisk ? find(had.path()).filter(had::isOnSameStorage).orElse(had) : had);
+    }
     return record.with(guest.examined(guest.memory(), accepted, guest.hostBinding()));
   }
 
@@ -160,19 +157,17 @@ public final class DiskIdentities {
         return Optional.of(path + " is missing on this host; mount or activate its storage");
       }
       if (had.isPresent() && here.isPresent() && !had.get().isSame(here.get(), isSameHost)) {
+        String found = here.get().description().replaceFirst("^a ", "another ");
+        String risk =
+            domain.disks().stream().anyMatch(it -> it.backingImages().contains(path))
+                ? "Do not start the guest until this file is the original or an exact copy,"
+                    + " because any other content destroys its disk"
+                : "A start on this one discards all that the guest has written only to the"
+                    + " original";
         return Optional.of(
             ("%s is not what the guest had: it was %s on host %s, and is %s on this host; mount the"
                     + " right storage there, or put the original back. %s")
-                .formatted(
-                    path,
-                    had.get().description(),
-                    record.run().host(),
-                    here.get().description().replaceFirst("^a ", "another "),
-                    domain.disks().stream().anyMatch(it -> it.backingImages().contains(path))
-                        ? "Do not start the guest until this file is the original or an exact copy,"
-                            + " because any other content destroys its disk"
-                        : "A start on this one discards all that the guest has written only to the"
-                            + " original"));
+                .formatted(path, had.get().description(), record.run().host(), found, risk));
       }
     }
     return Optional.empty();
@@ -292,12 +287,9 @@ public final class DiskIdentities {
   }
 
   private Optional<DiskIdentity> inFileSystem(String path, Path real, long inode) {
-    return mounts
-        .above(real.toString())
-        .map(
-            mount ->
-                new DiskIdentity(
-                    path, mount.type(), idOf(mount), inode, sharesLeaseStorage(mount)));
+    Optional<Mount> mount = mounts.above(real.toString());
+    return mount.map(
+        it -> new DiskIdentity(path, it.type(), idOf(it), inode, sharesLeaseStorage(it)));
   }
 
   private String idOf(Mount mount) {
@@ -333,13 +325,11 @@ public final class DiskIdentities {
 
   /** The identity of a CD: that of the host's drive, or a digest of the image's size and head. */
   private Optional<DiskIdentity> medium(String path, Consumer<IOException> onFault) {
-    return find(path, onFault)
-        .map(
-            found ->
-                found.type().equals(DiskIdentity.DEVICE)
-                    ? found
-                    : new DiskIdentity(
-                        path, DiskIdentity.MEDIUM, digestOf(path, onFault), 0, false));
+    Optional<DiskIdentity> found = find(path, onFault);
+    return found.filter(it -> !it.type().equals(DiskIdentity.DEVICE)).isPresent()
+        ? Optional.of(
+            new DiskIdentity(path, DiskIdentity.MEDIUM, digestOf(path, onFault), 0, false))
+        : found;
   }
 
   private static String digestOf(String path, Consumer<IOException> onFault) {

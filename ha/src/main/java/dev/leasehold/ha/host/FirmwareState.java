@@ -168,7 +168,7 @@ public final class FirmwareState implements FirmwareFiles {
     }
     for (FirmwareFile file : filesOf(kinds)) {
       file.restoreFrom(archive, Instant.now())
-          .ifPresent(copy -> log.accept(new ReplacedFile(file.file(), copy).message()));
+          .ifPresent(copy -> log.accept(OldDefinitions.replacedMessage(file.file(), copy)));
     }
   }
 

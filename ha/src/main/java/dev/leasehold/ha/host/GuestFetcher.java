@@ -106,7 +106,7 @@ record GuestFetcher(
     here.refreshPools(xml);
     OldDefinitions old = new OldDefinitions(libvirt, state);
     old.putNamesakeAside(record, store, now).ifPresent(notice);
-    old.keepBeforeReplacing(name).map(ReplacedFile::message).ifPresent(notice);
+    old.keepBeforeReplacing(name, notice);
     libvirt.define(xml);
     // A guest whose failover was held back gets its autostart when a person has started it.
     libvirt.setAutostart(record.uuid(), record.guest().autostart() && !record.wantsFailover());

@@ -13,13 +13,13 @@ import dev.leasehold.ha.record.UnfitReason;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.Domain.Feature;
-import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainXml;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.domain.SnapshotList;
 import dev.leasehold.libvirt.domain.TrustedDefinitions;
 import dev.leasehold.libvirt.domain.TrustedDefinitions.Vetted;
+import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.linux.ProcFile;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -282,44 +282,6 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
   public boolean canParkSnapshots() {
     RecordedSnapshots all = RecordedSnapshots.of(SnapshotList.directoryOf(name), it -> it);
     return all.leftOut().isEmpty() && !all.kept().reachesIntoVariables();
-  }
-
-  /** The facts whose changes may reach the guest's record later ({@link GuestProcess#details}). */
-  record Details(
-      GuestFiles files,
-      List<FirmwareState.FileVersion> firmware,
-      Optional<Instant> snapshotsChanged) {}
-
-  /** Returns the guest's {@link Details} from the metadata of its files, without reading them. */
-  Details details() {
-    return new Details(
-        this, FirmwareState.version(domain()), changed(SnapshotList.directoryOf(name)));
-  }
-
-  /** The facts whose changes must be recorded at once ({@link GuestProcess#outline}). */
-  record Outline(
-      int pid,
-      List<DomainDisk> disks,
-      List<String> unidentifiedDisks,
-      List<String> directories,
-      List<String> backupFiles,
-      List<Feature> features,
-      boolean isSuspended,
-      boolean autostart,
-      Optional<Instant> definitionChanged) {}
-
-  Outline outline() {
-    return new Outline(
-        pid(),
-        domain().disks(),
-        domain().unidentifiedDisks(),
-        domain().directories(),
-        status.backupFiles(),
-        // The guest itself can open and close the channel of its agent.
-        domain().features().stream().filter(it -> it != Feature.CONNECTED_AGENT).sorted().toList(),
-        status.isSuspended(),
-        autostart(),
-        changed(defined(name)));
   }
 
   /**

@@ -384,10 +384,7 @@ public record GuestStarter(
       List<String> disks = record.guest().disks();
       boolean staysAsEdited = isEdited && here.equals(kept);
       if (!staysAsEdited && (!here.containsAll(disks) || kept.containsAll(disks))) {
-        new OldDefinitions(libvirt, state)
-            .keepBeforeReplacing(name)
-            .map(ReplacedFile::message)
-            .ifPresent(log::info);
+        new OldDefinitions(libvirt, state).keepBeforeReplacing(name, log::info);
         libvirt.define(plan.persistent().orElseThrow());
       }
       if (record.guest().autostart()) {

@@ -211,26 +211,22 @@ public final class Hypervisor {
    * because ephemeral secrets have no file.
    */
   Optional<FailoverObstacle> lacksSecret(String name) {
-    return lists.evaluate(
-        "secrets",
-        libvirt::secrets,
-        found ->
-            found.value().orElse(Set.of()).contains(name)
-                ? Optional.empty()
-                : obstacle(
-                    "secret " + name + " is not defined",
-                    "define the secret on that host, with the same UUID and value"));
+    String remedy = "define the secret on that host, with the same UUID and value";
+    FailoverObstacle missing = new FailoverObstacle("secret " + name + " is not defined", remedy);
+    return unlessListed("secrets", libvirt::secrets, name, missing);
   }
 
   /** Returns an obstacle if libvirt has no active storage pool with this name. */
   Optional<FailoverObstacle> lacksPool(String name) {
+    return unlessListed("pools", libvirt::activePools, name, FailoverObstacle.inactivePool(name));
+  }
+
+  private Optional<FailoverObstacle> unlessListed(
+      String list, Call<Set<String>> call, String name, FailoverObstacle missing) {
     return lists.evaluate(
-        "pools",
-        libvirt::activePools,
-        found ->
-            found.value().orElse(Set.of()).contains(name)
-                ? Optional.empty()
-                : Optional.of(FailoverObstacle.inactivePool(name)));
+        list,
+        call,
+        found -> Optional.of(missing).filter(_ -> !found.value().orElse(Set.of()).contains(name)));
   }
 
   private static Optional<FailoverObstacle> obstacle(String cause, String remedy) {

@@ -23,8 +23,10 @@ import java.util.stream.Stream;
  *
  * <p>A volume is found by the UUID in the guest's record. The names on a command line come from LVM
  * itself, never from a record. The methods block for as long as LVM does. Thread-safe.
+ *
+ * @param keyOf gives the {@link DiskFacts#key} of the device at a path
  */
-final class LogicalVolumes {
+record LogicalVolumes(Commands lvm, Function<String, Optional<String>> keyOf) {
   /** The port to the program {@code lvm}. */
   @FunctionalInterface
   interface Commands {
@@ -88,17 +90,6 @@ final class LogicalVolumes {
       }
       return paths.contains(next.toString());
     }
-  }
-
-  private final Commands lvm;
-  private final Function<String, Optional<String>> keyOf;
-
-  /**
-   * @param keyOf gives the {@link DiskFacts#key} of the device at a path
-   */
-  LogicalVolumes(Commands lvm, Function<String, Optional<String>> keyOf) {
-    this.lvm = lvm;
-    this.keyOf = keyOf;
   }
 
   /** Says why {@link #activate} would fail. Changes nothing. */

@@ -24,6 +24,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -116,12 +117,19 @@ public record OldDefinitions(Libvirt libvirt, Path state) {
     return OpenDirectory.createWithParents(state.resolve("guests/replaced"));
   }
 
-  /** Keeps a copy of this host's definition of a guest, if there is one. */
-  public Optional<ReplacedFile> keepBeforeReplacing(String name) throws IOException {
+  /**
+   * Keeps a copy of this host's definition of a guest, if there is one, and tells the log where.
+   */
+  void keepBeforeReplacing(String name, Consumer<String> log) throws IOException {
     Optional<String> old = LibvirtFiles.read(GuestFiles.DEFINITIONS, name);
-    return old.isEmpty()
-        ? Optional.empty()
-        : Optional.of(new ReplacedFile(GuestFiles.defined(name), keep(name + ".xml", old.get())));
+    if (old.isPresent()) {
+      log.accept(replacedMessage(GuestFiles.defined(name), keep(name + ".xml", old.get())));
+    }
+  }
+
+  /** Returns the sentence for the log about a file of this host that has been put aside. */
+  static String replacedMessage(Path file, Path copy) {
+    return file + " is replaced by that of the guest's last host, and kept as " + copy;
   }
 
   /**

@@ -37,13 +37,9 @@ public final class OwnGuestCheck {
             .filter(size -> size > 0)
             .map(size -> new HugePages(size, Math.ceilDiv(memoryKiB, size)));
     GuestRecord record = kept.record();
+    Optional<FailoverObstacle> locks = survivingLocks(record, files, mounts);
     return new StartVerdict(
-        Verdicts.fingerprintOf(record),
-        survivingLocks(record, files, mounts),
-        pages,
-        false,
-        Optional.empty(),
-        false);
+        Verdicts.fingerprintOf(record), locks, pages, false, Optional.empty(), false);
   }
 
   /**

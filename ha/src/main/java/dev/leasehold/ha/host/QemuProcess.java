@@ -18,14 +18,18 @@ import dev.leasehold.ha.record.PathLinks;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.Domain.Feature;
+import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainXml;
 import dev.leasehold.libvirt.domain.Hardware;
+import dev.leasehold.libvirt.domain.SnapshotList;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -96,7 +100,7 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
 
   @Override
   public boolean hasConnectedAgent() {
-    return files.domain().has(Domain.Feature.CONNECTED_AGENT);
+    return files.domain().has(Feature.CONNECTED_AGENT);
   }
 
   @Override
@@ -140,14 +144,45 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
     return files.isHelper();
   }
 
-  @Override
-  public Object outline() {
-    return files.outline();
-  }
+  /** The facts whose changes must be recorded at once ({@link GuestProcess#outline}). */
+  record Outline(
+      int pid,
+      List<DomainDisk> disks,
+      List<String> unidentifiedDisks,
+      List<String> directories,
+      List<String> backupFiles,
+      List<Feature> features,
+      boolean isSuspended,
+      boolean autostart,
+      Optional<Instant> definitionChanged) {}
 
   @Override
+  public Object outline() {
+    Domain domain = files.domain();
+    return new Outline(
+        files.pid(),
+        domain.disks(),
+        domain.unidentifiedDisks(),
+        domain.directories(),
+        status().backupFiles(),
+        // The guest itself can open and close the channel of its agent.
+        domain.features().stream().filter(it -> it != Feature.CONNECTED_AGENT).sorted().toList(),
+        isSuspended(),
+        files.autostart(),
+        GuestFiles.changed(GuestFiles.defined(files.name())));
+  }
+
+  /** The facts whose changes may reach the guest's record later ({@link GuestProcess#details}). */
+  record Details(
+      GuestFiles files,
+      List<FirmwareState.FileVersion> firmware,
+      Optional<Instant> snapshotsChanged) {}
+
+  /** Returns the guest's {@link Details} from the metadata of its files, without reading them. */
+  @Override
   public Object details() {
-    return files.details();
+    List<FirmwareState.FileVersion> firmware = FirmwareState.version(files.domain());
+    return new Details(files, firmware, GuestFiles.changed(SnapshotList.directoryOf(files.name())));
   }
 
   @Override

@@ -125,13 +125,10 @@ public record StartPlan(
     AdaptedDefinition run =
         new AdaptedDefinition(
             xml, new String(untrusted, StandardCharsets.UTF_8).lines().toList(), Optional.empty());
+    String clause = "the settings for the first boot of its installation were left out";
     return defined
         .filter(xml::isFirstBootOf)
-        .map(
-            it ->
-                run.changedTo(
-                    xml.bootingLike(it),
-                    "the settings for the first boot of its installation were left out"))
+        .map(it -> run.changedTo(xml.bootingLike(it), clause))
         .orElse(run);
   }
 

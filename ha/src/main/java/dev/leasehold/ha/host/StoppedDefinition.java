@@ -3,6 +3,7 @@ package dev.leasehold.ha.host;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.Traits;
@@ -15,6 +16,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -49,13 +51,9 @@ record StoppedDefinition(LeaseholdConfig config, Path snapshots) {
                 .equals(domain.map(GuestDisks::exclusive));
     GuestRecord edited =
         hasSameDisks ? record : record.withDisksOf(domain.get(), config.localDisks()::declares);
-    Traits guest =
-        edited
-            .guest()
-            .examined(
-                GuestFiles.memoryOf(domain.get()),
-                identities().ofStopped(domain.get(), record.guest().identities()),
-                hostBinding(record, domain.get()));
+    List<DiskIdentity> found = identities().ofStopped(domain.get(), record.guest().identities());
+    long memory = GuestFiles.memoryOf(domain.get());
+    Traits guest = edited.guest().examined(memory, found, hostBinding(record, domain.get()));
     return Optional.of(
         new RecordWithArchive(
             edited.with(guest), withSnapshots(kept.archive().withDefinition(xml))));

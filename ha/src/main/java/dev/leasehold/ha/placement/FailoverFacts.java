@@ -109,16 +109,15 @@ public record FailoverFacts(
    * after some seconds.
    */
   public Optional<String> destinationOf(GuestRecord guest) {
-    return guest
-        .destination()
-        .or(
-            () ->
-                offers.stream()
-                    .filter(it -> it.verdicts().isArriving(guest))
-                    .filter(it -> !it.machine().equals(guest.run().machine()))
-                    .filter(it -> isAlive.test(it.member()))
-                    .map(Offer::host)
-                    .findFirst());
+    if (guest.destination().isPresent()) {
+      return guest.destination();
+    }
+    return offers.stream()
+        .filter(it -> it.verdicts().isArriving(guest))
+        .filter(it -> !it.machine().equals(guest.run().machine()))
+        .filter(it -> isAlive.test(it.member()))
+        .map(Offer::host)
+        .findFirst();
   }
 
   /** Returns the guests that run or are being restarted on each live machine. */

@@ -130,20 +130,16 @@ public final class GuestArchive {
         }
       }
     }
-    return limited(bytes);
+    if (bytes.size() > MAX_BYTES) {
+      throw tooLong();
+    }
+    return new GuestArchive(bytes.toByteArray());
   }
 
   private static ZipEntry entry(String name) {
     ZipEntry entry = new ZipEntry(name);
     entry.setTimeLocal(LocalDateTime.of(2000, 1, 1, 0, 0)); // Equal parts give equal bytes.
     return entry;
-  }
-
-  private static GuestArchive limited(ByteArrayOutputStream zip) throws IOException {
-    if (zip.size() > MAX_BYTES) {
-      throw tooLong();
-    }
-    return new GuestArchive(zip.toByteArray());
   }
 
   /**
