@@ -35,6 +35,8 @@ storage_services='glusterd tgt iscsid iscsid.socket open-iscsi multipathd o2cb o
 stock='linux-image-amd64 initramfs-tools lz4 udev kmod e2fsprogs apparmor ifupdown openssh-server libpam-systemd systemd-container
   nfs-common nfs-kernel-server swtpm swtpm-tools ovmf ipxe-qemu virt-install qemu-system-modules-spice netcat-openbsd attr lvm2 strace'
 stock_services='nfs-server nfs-blkmap fsidd apt-daily.timer apt-daily-upgrade.timer e2scrub_reap e2scrub_all.timer fstrim.timer'
+# The suite "trixie-selinux" is "trixie-stock" for selinux.sh, with SELinux's tools and no policy.
+selinux="policycoreutils semodule-utils auditd rpm sanlock libvirt-sanlock $mail"
 
 usage() { sed -nE '3,15s/^# ?//p' "$0"; exit 64; }
 group() { stat -c "lab-%i" "$LAB/$1"; } # its control group; other labs may have a host of the same name
@@ -58,6 +60,7 @@ tree() {
   trixie-cockpit) extended_tree "$tree" "$cockpit" ''; return ;;
   trixie-storage) extended_tree "$tree" "$storage" "$storage_services"; return ;;
   trixie-stock) extended_tree "$tree" "$stock" "$stock_services" 'sanlock lvm2-lockd'; return ;;
+  trixie-selinux) extended_tree "$tree" "$selinux" 'sanlock wdmd' '' trixie-stock; return ;;
   esac
   mirror=$("$here/mirror.sh") || exit
   [ "$suite" = bookworm ] || later+=' openjdk-25-jre-headless'
@@ -79,11 +82,11 @@ tree() {
   : >"$tree/made"; echo "$tree"
 }
 
-# extended_tree TREE PACKAGES SERVICES [LATER]: makes a copy of Debian 13 with more packages, in which these services are disabled.
+# extended_tree TREE PACKAGES SERVICES [LATER [SUITE]]: makes a copy of Debian 13, or of SUITE, with more packages, in which these services are disabled.
 # A host can install the packages LATER without a network.
 extended_tree() {
   local tree=$1 more=${2//$'\n'/} disabled=$3 plain
-  plain=$("$0" tree trixie) || exit
+  plain=$("$0" tree "${5:-trixie}") || exit
   rm -rf --one-file-system "$tree"; mkdir -p "$tree"
   {
     cp -a "$plain/root" "$tree/root" &&

@@ -1,120 +1,207 @@
-#!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# In the machine:  scenes.sh SCENE  plays one, and ends at the first step that does not go as it must. ../selinux.sh has their order.
-set -u
-export LC_ALL=C.UTF-8
-leases=/mnt/share/leases
-second='qemu+unix:///system?socket=/srv/kvm2/run/libvirt/libvirt-sock'
+# shellcheck shell=bash
+# The scenes, in their order. Each begins with web1 and vault on kvm1 and db2 on kvm2, and ends at its first failed command.
+# It also fails if SELinux has denied anything that concerns Leasehold, even to a domain that the policy leaves permissive.
 
-fail() { printf 'FAILED: %s\n%s\n' "$1" "$said"; denials; exit 1; }
-try() { said=$(eval "$1" 2>&1); }
-has() { local words; for words in "${@:2}"; do [[ $said = *"$words"* ]] || fail "$1 does not say: $words"; done; echo "  ok  $1"; }
-# COMMAND WORDS...: it works, it fails, or it works within five minutes; and says all the words.
-ok() { try "$1" || fail "$1"; has "$@"; }
-refused() { ! try "$1" || fail "$1 is not refused"; has "$1 (refused)" "${@:2}"; }
-soon() { local end=$((SECONDS + 300)); until try "$1"; do [ $SECONDS -lt $end ] || fail "$1"; sleep 3; done; has "$@"; }
+scenes=(setup start refusal migration tunnel notification restarts reboot failover missing-label sanlock-plugin removal)
+hosts=(kvm1 kvm2)
 
-# Also those of permissive domains. Debian's systemd and libvirt have others under this policy, with Leasehold and without.
-denials() { grep -a 'avc: *denied' /var/log/audit/audit.log | grep -aE 'leasehold|sanlock|virtlockd-sock|give-socket|unconfined_service_t.*unix_stream'; }
+expect() { prints "$@" >/dev/null || fail "\"$2\" on $1 does not print \"$3\", but: $(cat printed)"; } # HOST COMMAND PATTERN
+denials() { on "$1" "grep -aE 'avc: +denied|SELINUX_ERR' /var/log/audit/audit.log || true"; } # HOST
+forget_denials() { on "$1" ': >/var/log/audit/audit.log'; } # HOST
 
-define() { # Name, type. Without QEMU's own lock of the image, which would refuse before the lease does.
-  truncate -s 1M "/mnt/share/$1.img"
-  ok "virsh define /dev/stdin # $1" <<XML
-<domain type='${2-$1}' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'><name>$1</name><memory unit='MiB'>32</memory><os><type arch='x86_64' machine='pc'>hvm</type></os>
-  <on_lockfailure>poweroff</on_lockfailure>
-  <devices>
-    <disk type='file'><driver name='qemu' type='raw' cache='none'/><source file='/mnt/share/$1.img'/><target dev='vda' bus='virtio'/></disk>
-    <controller type='scsi' model='virtio-scsi'/><controller type='usb' model='none'/><memballoon model='none'/>
-  </devices>
-  <qemu:commandline><qemu:arg value='-global'/><qemu:arg value='virtio-blk-device.share-rw=on'/></qemu:commandline>
-</domain>
-XML
-}
-
-held() { soon "leasehold why --in-use /mnt/share/$1.img" kvm1; } # its exit code is 0 if somebody has the lease
-start() { # It has the label of its type, and its lease.
-  local type=svirt_t; [ "$1" = kvm ] || type=svirt_tcg_t
-  ok "virsh start $1 && ps -o label= \$(cat /run/libvirt/qemu/$1.pid)" ":$type:"; held "$1"
-}
-end() { ok "virsh destroy $1"; soon "leasehold why --json /mnt/share/$1.img | grep 'state.: .free'"; }
-
-# A second libvirt, to which guests can migrate. It asks the same daemon.
-kvm2() {
-  [ ! -e /srv/kvm2/pid ] || { kill "$(cat /srv/kvm2/pid)"; soon "[ ! -e /srv/kvm2/pid ]"; }
-  rm -rf /srv/kvm2; mkdir -p /srv/kvm2/{run,var/{lib,log}}/libvirt; touch /srv/kvm2/run/libvirt/virtlockd-sock
-  chcon -R --reference /run/libvirt /srv/kvm2; chcon --reference /var/lib/libvirt /srv/kvm2/var/lib/libvirt
-  mkdir -p /srv/kvm2/{run,var/lib,var/log}/libvirt/qemu
-  for place in run var/lib var/log; do chcon --reference /$place/libvirt/qemu /srv/kvm2/$place/libvirt/qemu; done
-  cp /usr/sbin/libvirtd /srv/kvm2/; chcon -t virtd_exec_t /srv/kvm2/libvirtd # whatever label the first one has
-  cp -a /etc/libvirt /srv/kvm2/etc; rm -rf /srv/kvm2/etc/qemu
-  printf 'host_uuid = "%s"\nauth_unix_rw = "none"\n' "$(cat /proc/sys/kernel/random/uuid)" >>/srv/kvm2/etc/libvirtd.conf
-  printf 'stdio_handler = "file"\ncgroup_controllers = []\n' >>/srv/kvm2/etc/qemu.conf
-  unshare --mount --uts sh -ec 'hostname kvm2; cd /srv/kvm2
-    mount --bind /run/libvirt/virtlockd-sock run/libvirt/virtlockd-sock; mount --bind etc /etc/libvirt
-    for place in run var/lib var/log; do mount --rbind $place/libvirt /$place/libvirt; done
-    mount -t tmpfs tmpfs /run/dbus; mount -t tmpfs tmpfs /sys/fs/cgroup # the names of machines and their groups would be the same
-    runcon system_u:system_r:virtd_t:s0-s0:c0.c1023 ./libvirtd --daemon --pid-file /srv/kvm2/pid' </dev/null || exit 1
-  soon "virsh -c '$second' list"
-}
-
-# Both guests start, go to the second libvirt, are refused here with these words, and come back.
-travel() {
-  kvm2
-  for guest in kvm qemu; do
-    start $guest
-    ok "virsh migrate --live --unsafe $guest '$second' tcp://localhost && virsh -c '$second' domstate $guest" running
-    refused "virsh start $guest" "$1"
-    ok "virsh -c '$second' migrate --live --unsafe $guest qemu:///system tcp://localhost"
+# The files HOST.denials keep all denials, also those that Debian's programs cause without Leasehold.
+judge_denials() {
+  local host
+  for host in "${hosts[@]}"; do
+    denials $host | tee -a $host.denials >denials.new
+    forget_denials $host
+    ! grep -aE 'leasehold|sanlock|virtlockd|unconfined_service_t|initrc_t|ssh_home_t|watchdog' denials.new ||
+      fail "SELinux on $host has denied the above"
+    expect $host getenforce Enforcing
   done
 }
 
-# libvirt itself asks for a disk that is plugged in.
-plug() { truncate -s 1M "/mnt/share/$1.img"; ok "virsh attach-disk qemu /mnt/share/$1.img $2"; held "$1"; }
+runs_confined() { # HOST GUEST
+  expect "$1" "ps -o label= \$(cat /run/libvirt/qemu/$2.pid)" ":${guest_domain[$1]}:s0:c"
+}
 
-ok 'getenforce; setsebool virt_use_nfs on' Enforcing
-case $1 in
-install)
-  ok 'rpm --install --nodeps /root/leasehold-runtime.rpm /root/leasehold.rpm && semodule --list-modules' leasehold
-  echo 'lock_manager = "lockd"' >>/etc/libvirt/qemu.conf
-  ok "systemctl restart libvirtd; leasehold setup --yes --accept shared --no-ha --sanlock-format --no-watchdog $leases; :" 'libvirt asks for leases'
-  soon 'leasehold status --json' '"joined"' # a busy machine may answer too late for setup
-  define kvm; define qemu
-  start qemu; end qemu ;;
-lockd)
-  soon 'leasehold status --json' '"joined"'
-  ok 'ps -o label= $(systemctl show --value -p MainPID leasehold)' :leasehold_t:
-  ok 'stat -c %G /run/sanlock/sanlock.sock' sanlock
-  ok 'leasehold check --accept shared' 'Nothing unsafe was found'
-  travel 'resource busy'; plug first sda ;;
-denied) # The daemon's sockets get the label of any other service, as without the module.
-  ok 'virsh destroy kvm'
-  ok 'chcon -t bin_t /usr/lib/leasehold/daemon && systemctl stop virtlockd.socket leasehold-sanlock.socket && systemctl restart leasehold'
-  refused 'virsh start kvm' virtlockd-sock 'Permission denied'
-  for command in 'check --accept shared' 'why kvm' status; do
-    refused "leasehold $command | tr -s ' \n' ' '; exit \${PIPESTATUS[0]}" 'SELinux keeps guests' unconfined_service_t /usr/lib/leasehold/selinux
+# A file that we create must have the label that the policy wants for its path. Otherwise a relabelling would change what works.
+has_right_labels() { # HOST
+  local wrong
+  wrong=$(on "$1" 'restorecon -nvRi /usr/bin/leasehold* /{usr/lib,etc,var/lib,run}/leasehold /run/sanlock /root/.ssh /etc/{libvirt,systemd,modprobe.d}')
+  [ -z "$wrong" ] || fail "files on $1 have wrong labels: $wrong"
+}
+
+await_offers() { await_output kvm1 'leasehold check' '3 of 3 HA guests would fail over'; }
+
+# Guests run under plain libvirt. Root has no ssh key of its own, so every migration needs those of Leasehold.
+prepare_site() {
+  local host
+  on_both 'rm /root/.ssh/{id_ed25519,known_hosts}'
+  stage_plain
+  for host in "${hosts[@]}"; do
+    expect $host 'ps -o label= -C libvirtd' ":${libvirt_domain[$host]}:"
+    denials $host >$host.denials-without-leasehold
+    forget_denials $host
   done
-  ok 'denials' connectto svirt_t; : >/var/log/audit/audit.log
-  ok /usr/lib/leasehold/selinux
-  start kvm; held qemu ;;
-virtqemud) # Debian has no modular daemons: libvirtd runs in the domain of virtqemud from here on.
-  ok 'chcon -t virtqemud_exec_t /usr/sbin/libvirtd && systemctl restart libvirtd && ps -o label= $(systemctl show --value -p MainPID libvirtd)' :virtqemud_t:
-  plug second sdb; ok 'virsh "destroy kvm; destroy qemu"'
-  define lockd qemu; start lockd ;; # it runs until the loss
-sanlock)
-  sed -i 's/^lock_manager = .*/lock_manager = "sanlock"/' /etc/libvirt/qemu.conf
-  printf 'auto_disk_leases = 1\ndisk_lease_dir = "%s"\nhost_id = 1\n' $leases >/etc/libvirt/qemu-sanlock.conf
-  ok 'systemctl restart libvirtd'; travel 'Failed to restrict process'; plug third sdc
-  ok 'systemctl restart leasehold'; held kvm ;;
-loss) # The leases cannot be renewed: the guests of both drivers are stopped through libvirt.
-  ok "chattr +i $leases/__LIBVIRT__DISKS__"
-  for guest in lockd kvm qemu; do soon "virsh domstate --reason $guest | grep 'shut off'" destroyed; done
-  ok "chattr -i $leases/__LIBVIRT__DISKS__" ;;
-remove)
-  sed -i 's/^lock_manager = .*/lock_manager = "lockd"/' /etc/libvirt/qemu.conf
-  ok 'restorecon /usr/sbin/libvirtd; systemctl stop leasehold; rpm --erase leasehold' 'NEXT GUESTS GET NO LEASES'
-  refused 'semodule --list-modules | grep leasehold'
-  # A connection starts virtlockd. The guest does not start: this policy keeps virtlockd from its disk.
-  ok 'systemctl restart libvirtd; virsh start kvm; systemctl is-active virtlockd' ;;
-*) echo "no such scene: $1" >&2; exit 64 ;;
-esac
-refused denials
+}
+
+install_rpms() { # HOST
+  (cd "$packages" && tar -c leasehold-*.rpm) | on "$1" 'rm -rf packages && mkdir packages && tar -x -C packages'
+  on "$1" 'rpm --upgrade --replacepkgs --nodeps packages/*.rpm'
+}
+
+scene_setup() { # The README's commands, under running guests, and the manual's example of a notify_command.
+  local host
+  install_rpms kvm1 &
+  install_rpms kvm2
+  wait $!
+  for host in "${hosts[@]}"; do
+    grep "^    notify_command = .*| mail " "$here/../../docs/reference/configuration.md" | on $host 'cat >>/etc/leasehold/leasehold.conf.private'
+  done
+  on kvm1 leasehold setup --yes $store
+  on kvm1 leasehold key export | on kvm2 leasehold key import
+  on kvm2 leasehold setup --yes $store
+  await_protection
+  await_offers
+  for host in "${hosts[@]}"; do
+    expect $host 'ps -o label= $(systemctl show --value -p MainPID leasehold)' :leasehold_t:
+    on $host leasehold check
+    has_right_labels $host
+  done
+  undisturbed "${hosts[@]}" "${guests[@]}"
+}
+
+scene_start() { # On each host a guest starts, and gets a further disk, for which libvirt's daemon asks with its own label.
+  local guest host
+  for guest in web1 db2; do
+    host=${home[$guest]}
+    on $host "virsh destroy $guest && virsh start $guest"
+    runs_confined $host $guest
+    on $host "truncate -s 1M /mnt/share/$guest.raw && virsh attach-disk $guest /mnt/share/$guest.raw vdb"
+    expect $host "leasehold why --in-use /mnt/share/$guest.raw" "$guest"
+    on $host "virsh destroy $guest && virsh start $guest"
+  done
+  all_write
+}
+
+is_refused() { # HOST GUEST
+  on "${home[$2]}" virsh dumpxml --inactive "$2" | on "$1" virsh define /dev/stdin
+  ! on "$1" "rm -f /var/log/libvirt/qemu/$2.log; virsh start $2" || fail "$2 was started a second time"
+  await_output "$1" "tail -n 3 /var/log/libvirt/qemu/$2.log" "in use by guest $2.* ${home[$2]}" 30
+  on "$1" virsh undefine "$2"
+}
+
+scene_refusal() { # Each host refuses a guest that runs on the other.
+  is_refused kvm1 db2
+  is_refused kvm2 web1
+  undisturbed "${guests[@]}"
+}
+
+scene_migration() { # kvm1 is drained, and gets its guests back.
+  await_offers
+  on kvm1 leasehold drain
+  runs_confined kvm2 web1
+  runs_confined kvm2 vault
+  on kvm1 leasehold drain --end --bring-back
+  runs_confined kvm1 web1
+  runs_confined kvm1 vault
+  all_write
+  undisturbed "${guests[@]}"
+}
+
+scene_tunnel() { # With the migrate_options of SECURITY.md, libvirt's daemon itself logs in with our key.
+  local host
+  for host in "${hosts[@]}"; do
+    grep '^    migrate_options = ' "$here/../../SECURITY.md" | on $host 'cat >>/etc/leasehold/leasehold.conf && systemctl restart leasehold'
+  done
+  await_offers
+  on kvm1 leasehold migrate web1 kvm2
+  runs_confined kvm2 web1
+  on kvm2 leasehold migrate web1 kvm1
+  runs_confined kvm1 web1
+  undisturbed "${guests[@]}"
+}
+
+await_mail() { await_output "$1" 'grep -h -A 2 ^Subject: /var/mail/*' "Subject: $1: $2" 120; } # HOST PATTERN
+
+scene_notification() { # The manual's example delivers a mail.
+  local host
+  for host in "${hosts[@]}"; do
+    on $host leasehold test-notify
+    await_mail $host 'this is a test'
+  done
+}
+
+scene_restarts() { # systemd keeps the daemon's connections across a kill, and the package is installed again, under running guests.
+  on_both 'systemctl kill -s KILL --kill-whom=main leasehold'
+  await_protection
+  install_rpms kvm1 &
+  install_rpms kvm2
+  wait $!
+  await_protection
+  on_both 'systemctl start leasehold-cleanup'
+  all_write
+  undisturbed "${hosts[@]}" "${guests[@]}"
+}
+
+scene_reboot() { # kvm2 is rebooted in order, and its guest starts again.
+  on kvm2 systemctl --no-block reboot || true
+  await_restart db2
+  await_protection
+  runs_confined kvm2 db2
+  has_right_labels kvm2
+  undisturbed kvm1 web1 vault
+}
+
+scene_failover() { # kvm1 loses its storage cable. It stops its guests and is reset, and they restart on kvm2, which sends a mail.
+  await_offers
+  cable kvm1 san off
+  await_restart web1
+  await_restart vault
+  runs_confined kvm2 web1
+  runs_confined kvm2 vault
+  await_mail kvm2 '.*kvm1'
+  has_booted kvm1 || fail 'the guests have failed over, although kvm1 was not reset'
+  cable kvm1 san on
+  await_protection
+  await_offers
+  has_right_labels kvm2
+  on kvm2 'leasehold migrate web1 kvm1 && leasehold migrate vault kvm1'
+  judge
+  undisturbed kvm2 db2
+}
+
+# This scene is also the control: it shows that the policy is enforced, and that the lab sees a denial.
+scene_missing_label() { # The daemon's sockets get the label of any other service, as without the module. The remedy of "check" helps.
+  on kvm2 'virsh destroy db2 && chcon -t bin_t /usr/lib/leasehold/daemon &&
+    systemctl stop virtlockd.socket leasehold-sanlock.socket && systemctl restart leasehold'
+  expect kvm2 'virsh start db2' 'virtlockd-sock.*Permission denied'
+  expect kvm2 'leasehold check' 'SELinux keeps guests.*unconfined_service_t.*/usr/lib/leasehold/selinux'
+  ! (judge_denials) || fail 'the lab has not seen the denial'
+  on kvm2 /usr/lib/leasehold/selinux
+  forget_denials kvm2
+  on kvm2 virsh start db2
+  all_write
+}
+
+scene_sanlock_plugin() { # With libvirt's other lock driver, a guest starts on each host, and is refused on the other.
+  local host guest
+  for host in "${hosts[@]}"; do
+    printf '%s\n' 'auto_disk_leases = 1' "disk_lease_dir = \"$store\"" "host_id = ${number[$host]}" | on $host 'cat >/etc/libvirt/qemu-sanlock.conf'
+  done
+  on_both 'for guest in $(virsh list --name); do virsh destroy $guest; done
+    sed -i "s/^lock_manager = .*/lock_manager = \"sanlock\"/" /etc/libvirt/qemu.conf && systemctl restart libvirtd'
+  for guest in web1 db2; do
+    on "${home[$guest]}" virsh start $guest
+    runs_confined "${home[$guest]}" $guest
+    expect kvm1 "leasehold why --in-use /mnt/share/images/$guest.qcow2" "${home[$guest]}"
+  done
+}
+
+scene_removal() { # The package takes its module along.
+  on kvm2 'virsh destroy db2; leasehold setup --yes --remove && rpm --erase leasehold'
+  ! on kvm2 'semodule --list-modules | grep leasehold' || fail 'the module is still installed'
+  on kvm2 virsh start db2
+}

@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# What the machines of selinux.sh have in place of those of stock/machines.sh. Both hosts enforce the policy, and the NAS has no SELinux.
+# Debian has no modular daemons of libvirt, and user-mode Linux has no KVM. So kvm2 stands in for a host that has both: its libvirtd
+# runs in the domain of virtqemud, and its emulated guests run in the domain of KVM guests.
+
+declare -A libvirt_domain=([kvm1]=virtd_t [kvm2]=virtqemud_t)
+declare -A guest_domain=([kvm1]=svirt_tcg_t [kvm2]=svirt_t)
+
+debian_tree() { echo "$("$here/debian.sh" tree trixie-selinux)/root"; }
+snapshot_of() { echo "$LAB/installed-$(cat "$here"/{stock/machines.sh,selinux/{machines.sh,debian.cil},uml/*} | sha256sum | head -c 8)"; }
+
+install_labelled_machines() {
+  local host
+  say 'the machines are installed'
+  install_machines
+  for host in kvm1 kvm2; do in_disk $host.raw install_policy $host; done
+  : >made
+}
+
+install_policy() { # HOST
+  local store=var/lib/selinux/targeted/active
+  if [ ! -e ../policy.tar ]; then
+    (cd "$policy" && tar -c {etc,var/lib}/selinux/targeted) | tar -x
+    printf '%s\n' SELINUX=enforcing SELINUXTYPE=targeted >etc/selinux/config
+    # The first boolean is what libvirt needs for disks on NFS. The second lets the guests of kvm2 be emulated.
+    printf '%s\n' virt_use_nfs=1 virt_use_execmem=1 >$store/booleans.local
+    cp "$here/selinux/debian.cil" root
+    chroot . semodule --noreload --install /root/debian.cil
+    tar -cf ../policy.tar {etc,var/lib}/selinux
+  fi
+  tar -xf ../policy.tar
+  if [ "$1" = kvm2 ]; then
+    echo '/usr/bin/libvirtd -- system_u:object_r:virtqemud_exec_t:s0' | tee $store/file_contexts.local >etc/selinux/targeted/contexts/files/file_contexts.local
+    sed -i s/svirt_tcg_t/svirt_t/ etc/selinux/targeted/contexts/virtual_domain_context
+  fi
+  # Labels are extended attributes, so they can be written on a machine without SELinux.
+  chroot . setfiles -q -F -e /proc /etc/selinux/targeted/contexts/files/file_contexts /
+}
+
+run_machine() { # MACHINE
+  local own=(lsm=selinux audit=1 audit_backlog_limit=8192) i
+  [ "$1" != nas ] || own=(lsm=yama 'ssl1=null,fd:3')
+  for i in "${!cards[@]}"; do own+=("vec$i:transport=tap,ifname=$1-${cards[i]},gro=1,mac=$(mac_address "$1" $i)"); done
+  until "$here/uml/boot" "$("$here/uml/fetch-kernel")" "$(debian_tree)" "${number[$1]}" "mem=${memory[$1]}" "ubd0=$1.raw" \
+    root=/dev/ubda $kernel_options rt_group_sched=0 "${own[@]}" ${more_options-} 3>>disks; do
+    say "$1 went down"
+    hang_up "$1"
+    sleep 1
+  done
+}
+
+power_on() { # MACHINE
+  (unshare --pid --fork --kill-child "$here/selinux.sh" --call run_machine "$1" </dev/null >>"$1.console" 2>&1 & echo $! >"$1.pid")
+}
