@@ -19,23 +19,20 @@ install_labelled_machines() {
 }
 
 install_policy() { # HOST
-  local store=var/lib/selinux/targeted/active
-  if [ ! -e ../policy.tar ]; then
+  if [ ! -e ../policy.tar ]; then # The second host gets what the first has compiled.
     (cd "$policy" && tar -c {etc,var/lib}/selinux/targeted) | tar -x
     printf '%s\n' SELINUX=enforcing SELINUXTYPE=targeted >etc/selinux/config
     # The first boolean is what libvirt needs for disks on NFS. The second lets the guests of kvm2 be emulated.
-    printf '%s\n' virt_use_nfs=1 virt_use_execmem=1 >$store/booleans.local
+    printf '%s\n' virt_use_nfs=1 virt_use_execmem=1 >var/lib/selinux/targeted/active/booleans.local
     cp "$here/selinux/debian.cil" root
     chroot . semodule --noreload --install /root/debian.cil
     tar -cf ../policy.tar {etc,var/lib}/selinux
   fi
   tar -xf ../policy.tar
-  if [ "$1" = kvm2 ]; then
-    echo '/usr/bin/libvirtd -- system_u:object_r:virtqemud_exec_t:s0' | tee $store/file_contexts.local >etc/selinux/targeted/contexts/files/file_contexts.local
-    sed -i s/svirt_tcg_t/svirt_t/ etc/selinux/targeted/contexts/virtual_domain_context
-  fi
+  [ "$1" = kvm1 ] || sed -i s/svirt_tcg_t/svirt_t/ etc/selinux/targeted/contexts/virtual_domain_context
   # Labels are extended attributes, so they can be written on a machine without SELinux.
   chroot . setfiles -q -F -e /proc /etc/selinux/targeted/contexts/files/file_contexts /
+  [ "$1" = kvm1 ] || chroot . setfattr -n security.selinux -v system_u:object_r:virtqemud_exec_t:s0 /usr/sbin/libvirtd
 }
 
 run_machine() { # MACHINE
@@ -43,7 +40,7 @@ run_machine() { # MACHINE
   [ "$1" != nas ] || own=(lsm=yama 'ssl1=null,fd:3')
   for i in "${!cards[@]}"; do own+=("vec$i:transport=tap,ifname=$1-${cards[i]},gro=1,mac=$(mac_address "$1" $i)"); done
   until "$here/uml/boot" "$("$here/uml/fetch-kernel")" "$(debian_tree)" "${number[$1]}" "mem=${memory[$1]}" "ubd0=$1.raw" \
-    root=/dev/ubda $kernel_options rt_group_sched=0 "${own[@]}" ${more_options-} 3>>disks; do
+    root=/dev/ubda $kernel_options rt_group_sched=0 "${own[@]}" 3>>disks; do
     say "$1 went down"
     hang_up "$1"
     sleep 1
