@@ -24,6 +24,7 @@ install_policy() { # HOST
     printf '%s\n' SELINUX=enforcing SELINUXTYPE=targeted >etc/selinux/config
     # The first boolean is what libvirt needs for disks on NFS. The second lets the guests of kvm2 be emulated.
     printf '%s\n' virt_use_nfs=1 virt_use_execmem=1 >var/lib/selinux/targeted/active/booleans.local
+    echo ignoredirs=/root >>etc/selinux/semanage.conf # As in Fedora, root does not get the labels of an ordinary home directory.
     cp "$here/selinux/debian.cil" root
     chroot . semodule --noreload --install /root/debian.cil
     tar -cf ../policy.tar {etc,var/lib}/selinux

@@ -18,7 +18,7 @@ judge_denials() {
     forget_denials $host
     ! grep -aE 'leasehold|sanlock|virtlockd|unconfined_service_t|initrc_t|ssh_home_t|watchdog' denials.new ||
       fail "SELinux on $host has denied the above"
-    expect $host getenforce "${mode:-Enforcing}"
+    expect $host getenforce Enforcing
   done
 }
 

@@ -191,7 +191,8 @@ class RpmInstallTest {
     assertThat(Files.readAllLines(root.resolve("called")))
         .containsExactly(
             "semodule --priority 200 --install /usr/lib/leasehold/leasehold.cil",
-            "restorecon /usr/lib/leasehold/daemon /usr/lib/leasehold/give-socket",
+            "restorecon -R /usr/lib/leasehold",
+            "restorecon /etc/systemd/system/sanlock.service",
             "semodule --list-modules",
             "semodule --priority 200 --remove leasehold");
   }
