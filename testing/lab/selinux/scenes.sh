@@ -3,7 +3,7 @@
 # The scenes, in their order. Each begins with web1 and vault on kvm1 and db2 on kvm2, and ends at its first failed command.
 # It also fails if SELinux has denied anything that concerns Leasehold, even to a domain that the policy leaves permissive.
 
-scenes=(setup start refusal migration tunnel notification restarts reboot failover missing-label sanlock-plugin removal)
+scenes=(setup start refusal migration notification failover reboot tunnel restarts missing-label sanlock-plugin removal)
 hosts=(kvm1 kvm2)
 
 expect() { prints "$@" >/dev/null || fail "\"$2\" on $1 does not print \"$3\", but: $(cat printed)"; } # HOST COMMAND PATTERN
@@ -16,7 +16,7 @@ judge_denials() {
   for host in "${hosts[@]}"; do
     denials $host | tee -a $host.denials >denials.new
     forget_denials $host
-    ! grep -aE 'leasehold|sanlock|virtlockd|unconfined_service_t|initrc_t|ssh_home_t|watchdog' denials.new ||
+    ! grep -aE 'leasehold|sanlock|virtlockd|unconfined_service_t|initrc_t|ssh_home_t|:ssh_t:|wdmd|watchdog' denials.new ||
       fail "SELinux on $host has denied the above"
     expect $host getenforce Enforcing
   done
@@ -39,6 +39,7 @@ await_offers() { await_output kvm1 'leasehold check' '3 of 3 HA guests would fai
 prepare_site() {
   local host
   on_both 'rm /root/.ssh/{id_ed25519,known_hosts}'
+  on kvm2 'systemctl mask wdmd && rm /usr/sbin/wdmd' # The daemon of kvm2 opens the watchdog itself.
   stage_plain
   for host in "${hosts[@]}"; do
     expect $host 'ps -o label= -C libvirtd' ":${libvirt_domain[$host]}:"
@@ -111,19 +112,6 @@ scene_migration() { # kvm1 is drained, and gets its guests back.
   undisturbed "${guests[@]}"
 }
 
-scene_tunnel() { # With the migrate_options of SECURITY.md, libvirt's daemon itself logs in with our key.
-  local host
-  for host in "${hosts[@]}"; do
-    grep '^    migrate_options = ' "$here/../../SECURITY.md" | on $host 'cat >>/etc/leasehold/leasehold.conf && systemctl restart leasehold'
-  done
-  await_offers
-  on kvm1 leasehold migrate web1 kvm2
-  runs_confined kvm2 web1
-  on kvm2 leasehold migrate web1 kvm1
-  runs_confined kvm1 web1
-  undisturbed "${guests[@]}"
-}
-
 await_mail() { await_output "$1" 'grep -h -A 2 ^Subject: /var/mail/*' "Subject: $1: $2" 120; } # HOST PATTERN
 
 scene_notification() { # The manual's example delivers a mail.
@@ -132,27 +120,6 @@ scene_notification() { # The manual's example delivers a mail.
     on $host leasehold test-notify
     await_mail $host 'this is a test'
   done
-}
-
-scene_restarts() { # systemd keeps the daemon's connections across a kill, and the package is installed again, under running guests.
-  on_both 'systemctl kill -s KILL --kill-whom=main leasehold'
-  await_protection
-  install_rpms kvm1 &
-  install_rpms kvm2
-  wait $!
-  await_protection
-  on_both 'systemctl start leasehold-cleanup'
-  all_write
-  undisturbed "${hosts[@]}" "${guests[@]}"
-}
-
-scene_reboot() { # kvm2 is rebooted in order, and its guest starts again.
-  on kvm2 systemctl --no-block reboot || true
-  await_restart db2
-  await_protection
-  runs_confined kvm2 db2
-  has_right_labels kvm2
-  undisturbed kvm1 web1 vault
 }
 
 scene_failover() { # kvm1 loses its storage cable. It stops its guests and is reset, and they restart on kvm2, which sends a mail.
@@ -171,6 +138,40 @@ scene_failover() { # kvm1 loses its storage cable. It stops its guests and is re
   on kvm2 'leasehold migrate web1 kvm1 && leasehold migrate vault kvm1'
   judge
   undisturbed kvm2 db2
+}
+
+scene_reboot() { # kvm2 is rebooted in order, and its guest starts again.
+  on kvm2 systemctl --no-block reboot || true
+  await_restart db2
+  await_protection
+  runs_confined kvm2 db2
+  has_right_labels kvm2
+  undisturbed kvm1 web1 vault
+}
+
+scene_tunnel() { # With the migrate_options of SECURITY.md, libvirt's daemon itself logs in with our key.
+  local host
+  for host in "${hosts[@]}"; do
+    grep '^    migrate_options = ' "$here/../../SECURITY.md" | on $host 'cat >>/etc/leasehold/leasehold.conf && systemctl restart leasehold'
+  done
+  await_offers
+  on kvm1 leasehold migrate web1 kvm2
+  runs_confined kvm2 web1
+  on kvm2 leasehold migrate web1 kvm1
+  runs_confined kvm1 web1
+  undisturbed "${guests[@]}"
+}
+
+scene_restarts() { # systemd keeps the daemon's connections across a kill, and the package is installed again, under running guests.
+  on_both 'systemctl kill -s KILL --kill-whom=main leasehold'
+  await_protection
+  install_rpms kvm1 &
+  install_rpms kvm2
+  wait $!
+  await_protection
+  on_both 'systemctl start leasehold-cleanup'
+  all_write
+  undisturbed "${hosts[@]}" "${guests[@]}"
 }
 
 # This scene is also the control: it shows that the policy is enforced, and that the lab sees a denial.
