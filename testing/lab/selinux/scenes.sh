@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# The scenes, in their order. Each begins with web1 and vault on kvm1 and db2 on kvm2, and ends at its first failed command.
+# The scenes, in their order. Each begins with web1 on kvm1 and db2 on kvm2, and ends at its first failed command.
 # It also fails if SELinux has denied anything that concerns Leasehold, even to a domain that the policy leaves permissive.
 
 scenes=(setup start refusal migration notification failover reboot tunnel restarts missing-label sanlock-plugin removal)
 hosts=(kvm1 kvm2)
+guests=(web1 db2) # No guest has a TPM, because the policy for swtpm is a package of its own.
 
 expect() { prints "$@" >/dev/null || fail "\"$2\" on $1 does not print \"$3\", but: $(cat printed)"; } # HOST COMMAND PATTERN
 denials() { on "$1" "grep -aE 'avc: +denied|SELINUX_ERR' /var/log/audit/audit.log || true"; } # HOST
@@ -33,14 +34,20 @@ has_right_labels() { # HOST
   [ -z "$wrong" ] || fail "files on $1 have wrong labels: $wrong"
 }
 
-await_offers() { await_output kvm1 'leasehold check' '3 of 3 HA guests would fail over'; }
+await_offers() { await_output kvm1 'leasehold check' '2 of 2 HA guests would fail over'; }
 
 # Guests run under plain libvirt. Root has no ssh key of its own, so every migration needs those of Leasehold.
 prepare_site() {
   local host
   on_both 'rm /root/.ssh/{id_ed25519,known_hosts}'
   on kvm2 'systemctl mask wdmd && rm /usr/sbin/wdmd' # The daemon of kvm2 opens the watchdog itself.
-  stage_plain
+  export_share
+  on_both "mkdir /mnt/share && echo '$(fstab_line)' >>/etc/fstab && systemctl daemon-reload && mount /mnt/share"
+  make_boot_sector
+  create_guest kvm2 db2 guest.raw --autostart &
+  create_guest kvm1 web1 guest.raw --autostart
+  wait $!
+  all_write
   for host in "${hosts[@]}"; do
     expect $host 'ps -o label= -C libvirtd' ":${libvirt_domain[$host]}:"
     denials $host >$host.denials-without-leasehold
@@ -76,7 +83,7 @@ scene_setup() { # The README's commands, under running guests, and the manual's 
 
 scene_start() { # On each host a guest starts, and gets a further disk, for which libvirt's daemon asks with its own label.
   local guest host
-  for guest in web1 db2; do
+  for guest in "${guests[@]}"; do
     host=${home[$guest]}
     on $host "virsh destroy $guest && virsh start $guest"
     runs_confined $host $guest
@@ -100,14 +107,12 @@ scene_refusal() { # Each host refuses a guest that runs on the other.
   undisturbed "${guests[@]}"
 }
 
-scene_migration() { # kvm1 is drained, and gets its guests back.
+scene_migration() { # kvm1 is drained, and gets its guest back.
   await_offers
   on kvm1 leasehold drain
   runs_confined kvm2 web1
-  runs_confined kvm2 vault
   on kvm1 leasehold drain --end --bring-back
   runs_confined kvm1 web1
-  runs_confined kvm1 vault
   all_write
   undisturbed "${guests[@]}"
 }
@@ -122,20 +127,18 @@ scene_notification() { # The manual's example delivers a mail.
   done
 }
 
-scene_failover() { # kvm1 loses its storage cable. It stops its guests and is reset, and they restart on kvm2, which sends a mail.
+scene_failover() { # kvm1 loses its storage cable. It is reset, and its guest restarts on kvm2, which sends a mail.
   await_offers
   cable kvm1 san off
   await_restart web1
-  await_restart vault
   runs_confined kvm2 web1
-  runs_confined kvm2 vault
   await_mail kvm2 '.*kvm1'
-  has_booted kvm1 || fail 'the guests have failed over, although kvm1 was not reset'
+  has_booted kvm1 || fail 'web1 has failed over, although kvm1 was not reset'
   cable kvm1 san on
   await_protection
   await_offers
   has_right_labels kvm2
-  on kvm2 'leasehold migrate web1 kvm1 && leasehold migrate vault kvm1'
+  on kvm2 leasehold migrate web1 kvm1
   judge
   undisturbed kvm2 db2
 }
@@ -146,7 +149,7 @@ scene_reboot() { # kvm2 is rebooted in order, and its guest starts again.
   await_protection
   runs_confined kvm2 db2
   has_right_labels kvm2
-  undisturbed kvm1 web1 vault
+  undisturbed kvm1 web1
 }
 
 scene_tunnel() { # With the migrate_options of SECURITY.md, libvirt's daemon itself logs in with our key.
@@ -194,7 +197,7 @@ scene_sanlock_plugin() { # With libvirt's other lock driver, a guest starts on e
   done
   on_both 'for guest in $(virsh list --name); do virsh destroy $guest; done
     sed -i "s/^lock_manager = .*/lock_manager = \"sanlock\"/" /etc/libvirt/qemu.conf && systemctl restart libvirtd'
-  for guest in web1 db2; do
+  for guest in "${guests[@]}"; do
     on "${home[$guest]}" virsh start $guest
     runs_confined "${home[$guest]}" $guest
     expect kvm1 "leasehold why --in-use /mnt/share/images/$guest.qcow2" "${home[$guest]}"
