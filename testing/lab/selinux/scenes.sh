@@ -9,6 +9,7 @@ guests=(web1 db2) # No guest has a TPM, because the policy for swtpm is a packag
 
 expect() { prints "$@" >/dev/null || fail "\"$2\" on $1 does not print \"$3\", but: $(cat printed)"; } # HOST COMMAND PATTERN
 denials() { on "$1" "grep -aE 'avc: +denied|SELINUX_ERR' /var/log/audit/audit.log || true"; } # HOST
+concerning_leasehold() { grep -aE 'leasehold|sanlock|virtlockd|unconfined_service_t|initrc_t|ssh_home_t|:ssh_t:|wdmd|watchdog'; }
 forget_denials() { on "$1" ': >/var/log/audit/audit.log'; } # HOST
 
 # The files HOST.denials keep all denials, also those that Debian's programs cause without Leasehold.
@@ -17,8 +18,7 @@ judge_denials() {
   for host in "${hosts[@]}"; do
     denials $host | tee -a $host.denials >denials.new
     forget_denials $host
-    ! grep -aE 'leasehold|sanlock|virtlockd|unconfined_service_t|initrc_t|ssh_home_t|:ssh_t:|wdmd|watchdog' denials.new ||
-      fail "SELinux on $host has denied the above"
+    ! concerning_leasehold <denials.new || fail "SELinux on $host has denied the above"
     expect $host getenforce Enforcing
   done
 }
@@ -183,7 +183,7 @@ scene_missing_label() { # The daemon's sockets get the label of any other servic
     systemctl stop virtlockd.socket leasehold-sanlock.socket && systemctl restart leasehold'
   expect kvm2 'virsh start db2' 'virtlockd-sock.*Permission denied'
   expect kvm2 'leasehold check' 'SELinux keeps guests.*unconfined_service_t.*/usr/lib/leasehold/selinux'
-  ! (judge_denials) || fail 'the lab has not seen the denial'
+  denials kvm2 | concerning_leasehold | grep connectto || fail 'the lab has not seen the denial'
   on kvm2 /usr/lib/leasehold/selinux
   forget_denials kvm2
   on kvm2 virsh start db2
