@@ -190,7 +190,7 @@ scene_missing_label() { # The daemon's sockets get the label of any other servic
   all_write
 }
 
-scene_sanlock_plugin() { # With libvirt's other lock driver, a guest starts on each host, and is refused on the other.
+scene_sanlock_plugin() { # With libvirt's other lock driver, a guest starts on each host and gets its lease.
   local host guest
   for host in "${hosts[@]}"; do
     printf '%s\n' 'auto_disk_leases = 1' "disk_lease_dir = \"$store\"" "host_id = ${number[$host]}" | on $host 'cat >/etc/libvirt/qemu-sanlock.conf'
