@@ -204,7 +204,7 @@ final class Job {
   synchronized void add(RequestOutcome outcome) {
     if (!outcomes.contains(outcome)) {
       outcomes.add(outcome);
-      ports().info(outcome.message().replace('\n', ' '));
+      ports().info(outcome.message().replace("\n", "; "));
     }
     saveIfPossible();
   }
