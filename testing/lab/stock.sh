@@ -16,7 +16,8 @@
 # Needs root. The exit code is 0 if all scenes hold. The scenes, with a star for those of the gate:
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
-has_kvm() { [ -c /dev/kvm ] && (: <>/dev/kvm) 2>/dev/null; }
+# Some virtual machines have a /dev/kvm without a processor that can virtualize. Debian's kernel does not boot on it.
+has_kvm() { grep -qwE 'vmx|svm' /proc/cpuinfo && [ -c /dev/kvm ] && (: <>/dev/kvm) 2>/dev/null; }
 LAB=$(realpath -m "${LAB:-$here/target/stock}")
 MACHINES=${MACHINES:-$(has_kvm && echo qemu || echo uml)}
 export LAB MACHINES keep=${keep-} site=${site-} run=${run-} snapshots=${snapshots-}
