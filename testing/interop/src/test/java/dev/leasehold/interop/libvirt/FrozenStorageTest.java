@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -85,15 +86,15 @@ class FrozenStorageTest {
     return last[0];
   }
 
+  private static CompletableFuture<String> inBackground(Supplier<String> command) {
+    return CompletableFuture.supplyAsync(command, task -> Thread.ofPlatform().start(task));
+  }
+
   /** The guest is stopped 40 s after the storage began to hang, so all commands run at once. */
   private void viewsAnswerWithTheirAge() {
     List<CompletableFuture<String>> answers =
         Stream.of("guests", "why web1", "status", "why --in-use db2", "settings")
-            .map(
-                line ->
-                    CompletableFuture.supplyAsync(
-                        () -> lab.leasehold("a", line.split(" ", -1)).output(),
-                        task -> Thread.ofPlatform().start(task)))
+            .map(line -> inBackground(() -> lab.leasehold("a", line.split(" ", -1)).output()))
             .toList();
     List<String> said = answers.stream().map(CompletableFuture::join).toList();
     String age =
@@ -113,8 +114,10 @@ class FrozenStorageTest {
     lab.define("a", "db2", lab.disk("db2.raw"));
     lab.start("a", "web1").succeeded();
     storage("hang");
+    // The risk lasts only 20 s, and the other views may take as long on a busy machine.
+    CompletableFuture<String> atRisk = inBackground(() -> awaitStatus("AT RISK"));
     viewsAnswerWithTheirAge();
-    assertThat(awaitStatus("AT RISK"))
+    assertThat(atRisk.join())
         .containsPattern(
             "AT RISK: the storage has not answered for [0-9]+ s; guest web1 is stopped at "
                 + TIME
