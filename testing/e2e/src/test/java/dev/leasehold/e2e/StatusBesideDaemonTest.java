@@ -14,6 +14,7 @@ import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.FutureTask;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
@@ -126,7 +127,7 @@ class StatusBesideDaemonTest {
     try (Sandbox box = Sandbox.create()) {
       Path disk = box.disk("a.img");
       box.run("--disk", disk.toString(), "--", "true").expect(0);
-      box.daemon(List.of(), 5, 8, "-w", "0"); // at risk for half a minute, enough for two looks
+      box.daemon(List.of(), 5, 8, "-w", "0");
       String dir = box.leases().toString();
       Cli holder = box.holder(disk);
       String[] status = {"status", "--no-wait", "--json", "--lease-dir", dir};
@@ -144,6 +145,10 @@ class StatusBesideDaemonTest {
       try (FileChannel file = FileChannel.open(box.lockspace(), StandardOpenOption.WRITE)) {
         file.truncate(0);
       }
+      // Both forms are asked for at the same time, because the risk lasts only 32 s.
+      FutureTask<String> riskText =
+          new FutureTask<>(() -> box.pollUntil(out -> out.contains("AT RISK: host id"), text));
+      Thread.ofPlatform().start(riskText);
       Map<String, Object> risk =
           until(box, all -> isJoined(all) && "at_risk".equals(here(all).get("health")), status);
       assertThat((Long) here(risk).get("unrenewed")).isBetween(32L, 64L);
@@ -152,15 +157,15 @@ class StatusBesideDaemonTest {
       Map<String, Object> holding = object(list(lease.get("holders")).getFirst());
       assertThat(holding).containsEntry("host_id", 5L);
       assertThat(object(holding.get("note"))).containsEntry("pid", holder.pid());
-      assertThat(box.pollUntil(out -> out.contains("this host"), text))
+      assertThat(riskText.get())
           .containsPattern(
-              "^(AT RISK: no renewal has succeeded for [0-9]+ s; process "
+              "^AT RISK: no renewal has succeeded for [0-9]+ s; process "
                   + holder.pid()
                   + " \\(sleep\\) is stopped at "
                   + CLOCK
-                  + " unless one does|LOST(:| since) )")
-          .containsPattern("this host        (AT RISK|LOST): host id 5, not renewed for [0-9]+ s")
-          .containsPattern("exclusive +5 (AT RISK|LOST) +" + holder.pid() + " ");
+                  + " unless one does")
+          .containsPattern("this host        AT RISK: host id 5, not renewed for [0-9]+ s")
+          .containsPattern("exclusive +5 AT RISK +" + holder.pid() + " ");
       box.query(text).expect(65);
     }
   }
