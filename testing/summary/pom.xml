@@ -160,7 +160,8 @@
             <executions>
               <execution>
                 <id>report</id>
-                <phase>verify</phase>
+                <!-- Before the summary, which ends the build if a test has failed. -->
+                <phase>post-integration-test</phase>
                 <goals>
                   <goal>report-aggregate</goal>
                 </goals>
