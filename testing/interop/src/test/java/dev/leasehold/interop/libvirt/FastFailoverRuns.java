@@ -56,8 +56,8 @@ class FastFailoverRuns {
     lab.awaitLog("b", "event=host_silent");
     String status = status(lab, "b");
     String guests = lab.leasehold("b", "guests").output();
-    assertThat(status.lines().filter(it -> it.startsWith("    ")).findFirst().orElseThrow())
-        .as("the first problem in %s", status)
+    assertThat(status.lines().findFirst().orElseThrow())
+        .as("the first line of %s", status)
         .contains("laba")
         .doesNotContain("UDP");
     assertThat(status).doesNotContainPattern("laba +.*alive");
