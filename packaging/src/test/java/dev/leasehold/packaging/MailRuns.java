@@ -15,7 +15,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Execution(ExecutionMode.CONCURRENT)
 class MailRuns {
   private static final String TEST = "leasehold test-notify";
-  private static final String PROBLEM = "leasehold status --no-wait | grep notify_fails";
+  private static final String PROBLEM =
+      "leasehold status --no-wait | grep notify_fails | grep -v 'is over'";
 
   @Test
   void theExampleOfTheManualDeliversThroughEximAndPostfix() throws Exception {
