@@ -10,6 +10,7 @@ import dev.leasehold.ha.record.PublishedGuests;
 import dev.leasehold.ha.record.PublishedGuests.Activity;
 import dev.leasehold.ha.record.PublishedGuests.Listed;
 import dev.leasehold.ha.record.PublishedGuests.Protection;
+import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.verdict.HostStanding;
@@ -54,7 +55,11 @@ final class UnrecordedGuests {
    *
    * @param liveness empty if nothing current is known of that host
    */
-  record HostList(String host, boolean isOwn, Optional<Liveness> liveness, PublishedGuests list) {}
+  record HostList(String host, boolean isOwn, Optional<Liveness> liveness, PublishedGuests list) {
+    boolean hasFailed() {
+      return liveness.filter(FAILED::contains).isPresent();
+    }
+  }
 
   /**
    * @param isAlive whether a process exists, because the list of libvirt's guests may be old
@@ -160,7 +165,7 @@ final class UnrecordedGuests {
       if (guests.add(guest.uuid() + guest.name())
           && (isNewName || guest.hasProcess() || guest.localDisk().isPresent())) {
         rows.add(next.row());
-        if (guest.hasProcess() && next.host().liveness().filter(FAILED::contains).isPresent()) {
+        if (guest.hasProcess() && next.host().hasFailed()) {
           problems.add(
               ProblemKind.GUEST_DOWN
                   .ofGuest(guest.name())
@@ -182,7 +187,9 @@ final class UnrecordedGuests {
     for (HostList host : hosts) {
       int leftOut = host.list().leftOut();
       for (Listed guest : host.list().guests()) {
-        if (!index.describes(guest)) {
+        // An appliance of libguestfs ends with its host for good, and nobody misses it.
+        boolean isGone = host.hasFailed() && Domain.isApplianceName(guest.name());
+        if (!index.describes(guest) && !isGone) {
           Guest row = row(guest, host, hasHa);
           String more = "; only its host lists " + leftOut + " further guests";
           all.add(new Candidate(guest, host, leftOut > 0 ? row.because(row.cause() + more) : row));

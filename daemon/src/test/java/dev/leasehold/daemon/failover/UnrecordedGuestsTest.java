@@ -97,6 +97,24 @@ class UnrecordedGuestsTest {
                     && it.get(Field.HOST).equals("kvm1"));
   }
 
+  @ParameterizedTest
+  @CsvSource({"ALIVE, 1", "UNRESPONSIVE, 0", "DEAD, 0", "FENCED, 0"})
+  void anApplianceOfLibguestfsIsNotMissedWhenItsHostFails(Liveness host, int listed) {
+    Listed appliance =
+        new Listed(
+            new UUID(0, 3),
+            "guestfs-0123456789abcdef",
+            Activity.RUNNING,
+            9,
+            START,
+            64,
+            Protection.LEASES,
+            Optional.empty());
+    Rows rows = rows(on("kvm1", host, appliance));
+    assertThat(rows.guests()).hasSize(listed);
+    assertThat(rows.problems()).isEmpty();
+  }
+
   @Test
   void aHostThatCannotReadTheStoreRaisesNoAlarmAboutOtherHosts() {
     Rows rows =
