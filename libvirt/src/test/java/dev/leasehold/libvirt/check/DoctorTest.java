@@ -339,6 +339,15 @@ class DoctorTest {
   }
 
   @Test
+  void aWatchdogThatWdmdCannotStopIsAWarning() throws Exception {
+    write("sys/class/watchdog/watchdog0/identity", "Software Watchdog\n");
+    write("sys/class/watchdog/watchdog0/nowayout", "0\n");
+    assertFound(examine(""), "OK", Topic.WATCHDOG, "wdmd");
+    write("sys/class/watchdog/watchdog0/nowayout", "1\n");
+    assertFound(examine(""), "WARNING", Topic.WATCHDOG, "nowayout");
+  }
+
+  @Test
   void wdmdIsJudgedByTheDeviceThatItHasOpen() throws Exception {
     write("sys/class/watchdog/watchdog0/identity", "iTCO_wdt\n");
     write("proc/7/comm", "wdmd\n");

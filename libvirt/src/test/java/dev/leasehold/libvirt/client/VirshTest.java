@@ -212,4 +212,30 @@ class VirshTest implements Libvirt.Listener {
     }
     assertThat(heard).startsWith("CONNECTING", "CONNECTED", "UNRESPONSIVE");
   }
+
+  @Test
+  void aRestoreGetsItsChangedDefinitionOnStandardInput() throws IOException {
+    virsh("shift 3; echo \"$@\" >arguments; cat >input")
+        .restore(Path.of("/save/web.save"), "<domain/>", () -> false);
+
+    assertThat(directory.resolve("arguments"))
+        .hasContent("restore /save/web.save --xml /dev/stdin");
+    assertThat(directory.resolve("input")).hasContent("<domain/>");
+  }
+
+  @Test
+  void aSecretIsFoundByItsUuidOrItsWholeUsage() throws IOException {
+    Virsh virsh =
+        virsh(
+            """
+            case $4 in
+              secret-list) printf ' 1111   ceph client.other secret\\n 2222   ceph client.libvirt secret\\n' ;;
+              secret-get-value) echo "key-$5" ;;
+            esac
+            """);
+
+    assertThat(virsh.secretValue("1111")).hasValue("key-1111");
+    assertThat(virsh.secretValue("client.libvirt secret")).hasValue("key-2222");
+    assertThat(virsh.secretValue("client.libvirt")).isEmpty();
+  }
 }

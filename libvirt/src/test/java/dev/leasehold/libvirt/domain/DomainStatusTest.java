@@ -58,6 +58,16 @@ class DomainStatusTest {
   }
 
   @Test
+  void aLeaseElementIsReadWithItsFileLockspaceAndKey() {
+    String lease =
+        "<lease><lockspace>LS1</lockspace><key>web</key><target path='/leases/web'/></lease>";
+    String xml = recorded("9-commit").domainXml().replace("</devices>", lease + "</devices>");
+
+    assertThat(Domain.parse(xml, GOLDEN).orElseThrow().leases())
+        .containsExactly(new Domain.LeaseElement("/leases/web", "LS1", "web"));
+  }
+
+  @Test
   void aMutatedStatusFileIsRefusedOrUnderstood() throws IOException {
     Fuzzer.bytes(
         "status",

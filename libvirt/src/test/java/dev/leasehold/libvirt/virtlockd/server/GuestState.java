@@ -4,6 +4,7 @@ package dev.leasehold.libvirt.virtlockd.server;
 /** The states that libvirt writes into a status file (docs/spec/libvirt-lockd.md 7.4). */
 enum GuestState {
   STARTING("paused", "starting up", "async='start' asyncStarted='1'"),
+  RESTORED("paused", "migration", "async='start' asyncStarted='1'"),
   RUNNING("running", "booted", ""),
   SUSPENDED("paused", "user", ""),
   SNAPSHOT_OF_PAUSED("paused", "snapshot", "async='snapshot' asyncStarted='2'"),

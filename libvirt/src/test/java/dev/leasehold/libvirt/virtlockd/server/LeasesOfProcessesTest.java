@@ -7,6 +7,7 @@ import static dev.leasehold.libvirt.virtlockd.server.GuestState.POST_COPY;
 import static dev.leasehold.libvirt.virtlockd.server.GuestState.RECEIVED;
 import static dev.leasehold.libvirt.virtlockd.server.GuestState.RECEIVING;
 import static dev.leasehold.libvirt.virtlockd.server.GuestState.RECEIVING_COPY;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.RESTORED;
 import static dev.leasehold.libvirt.virtlockd.server.GuestState.REVERT_ENDS_QEMU;
 import static dev.leasehold.libvirt.virtlockd.server.GuestState.REVERT_STARTS_QEMU;
 import static dev.leasehold.libvirt.virtlockd.server.GuestState.RUNNING;
@@ -21,9 +22,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.engine.LeaseSession;
+import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.port.Processes;
+import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.libvirt.leases.ResumeOverride;
@@ -31,11 +36,13 @@ import dev.leasehold.libvirt.leases.Wanted;
 import dev.leasehold.libvirt.virtlockd.rpc.LockCall;
 import dev.leasehold.libvirt.virtlockd.rpc.RpcError;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -323,6 +330,53 @@ class LeasesOfProcessesTest {
     assertThat(problems()).contains("LIMITED unknown: ");
     guest.release("/srv/unknown");
     assertThat(guest.holds("/srv/unknown")).isEqualTo(NONE);
+  }
+
+  // ---- saved memory ----
+
+  /** A command leaves no record of a last writer, only a holder's note. */
+  @Test
+  void aRestoreIsRefusedIfACommandHasHadTheDiskSinceTheSave() throws Exception {
+    String disk = "/srv/repaired";
+    Qemu saved = Qemu.on(one, "repaired").boot(disk);
+    saved.awaitIsLastWriter(disk);
+    ResourceLocation where = saved.lease(disk).orElseThrow().where();
+    saved.end();
+    Path memory =
+        Files.writeString(
+            directory.resolve("repaired.save"), "LibvirtQemudSave" + saved.guest().uuid());
+    long savedAt = Instant.now().getEpochSecond();
+    Qemu fresh = new Qemu(one, "repaired", one.qemuRestoring("repaired", memory));
+    assertThat(fresh.is(STARTING, disk).exec()).isEqualTo(GRANTED);
+    fresh.end();
+
+    // The time in a note is in whole seconds.
+    Waiting.until(
+        "the next second", Duration.ofMinutes(1), () -> Instant.now().getEpochSecond() > savedAt);
+    try (LeaseSession command = one.manager.session(HolderLabel.command("fsck"))) {
+      var _ = command.acquire(LeaseRequest.of(where, HoldMode.EXCLUSIVE));
+      eventually(".*fsck.*", () -> one.manager.leases().notes(where).toString());
+    }
+
+    Qemu stale = new Qemu(one, "repaired", one.qemuRestoring("repaired", memory));
+    assertThat(stale.is(STARTING, disk).exec())
+        .startsWith("resource busy")
+        .contains("fsck", memory.toString());
+  }
+
+  /** With {@code virsh restore --bypass-cache}, only a helper process has the file open. */
+  @Test
+  void aRestoreFromAnUnknownFileIsGrantedWithOneWarning() throws Exception {
+    Qemu guest = Qemu.on(one, "uncached").is(STARTING, "/srv/uncached1", "/srv/uncached2");
+    assertThat(guest.exec()).isEqualTo(GRANTED);
+    guest.is(RESTORED, "/srv/uncached1", "/srv/uncached2");
+
+    assertThat(guest.acquire("/srv/uncached1")).isEqualTo(GRANTED);
+    assertThat(guest.acquire("/srv/uncached2")).isEqualTo(GRANTED);
+
+    assertThat(one.log)
+        .filteredOn(it -> it.startsWith("WARNING") && it.contains("uncached"))
+        .hasSize(1);
   }
 
   // ---- backing files and snapshots ----

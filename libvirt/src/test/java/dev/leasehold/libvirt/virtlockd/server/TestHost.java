@@ -238,6 +238,17 @@ final class TestHost implements AutoCloseable {
     return process;
   }
 
+  /** Like {@link #qemu}, with a file of saved memory open, as in a restore. */
+  Process qemuRestoring(String guest, Path memory) throws IOException {
+    String uuid = LibvirtClient.uuid(guest).toString();
+    Process process =
+        new ProcessBuilder("cat", "-", uuid)
+            .redirectOutput(ProcessBuilder.Redirect.appendTo(memory.toFile()))
+            .start();
+    guests.add(process);
+    return process;
+  }
+
   /** All of them are killed. */
   void endGuests() {
     guests.forEach(Process::destroyForcibly);
