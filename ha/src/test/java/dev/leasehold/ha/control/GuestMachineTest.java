@@ -15,6 +15,7 @@ import dev.leasehold.cluster.LeaseVersion;
 import dev.leasehold.cluster.LeaseVersion.WithBallot;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.record.GuestRecord;
@@ -34,6 +35,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -64,6 +66,8 @@ class GuestMachineTest {
   private List<HolderNote> notes = List.of();
   private GuestRecord record = SampleRecords.of("web");
   private GuestNote note = GuestNote.NONE;
+  private Optional<GuestView.LocalProcess> process = Optional.empty();
+  private List<StoreLoss> losses = List.of();
   private String machine = "m2";
   private Member me = KVM2;
   private int fireTimeout = 60;
@@ -288,6 +292,63 @@ class GuestMachineTest {
     assertThat(decide().action()).isEqualTo(Action.RESTART);
   }
 
+  // ---- a process that has unplugged its last leased disk ----
+
+  /** The record still names the lease, so the other hosts are going to restart the guest. */
+  @Test
+  void aProcessWithoutLeasesIsKilledWhenItsHostLosesTheStore() {
+    runOnKvm1(/* hasLeases= */ false, /* isSuspended= */ false);
+    assertThat(decide().action()).isNotEqualTo(Action.KILL);
+
+    losses = List.of(lossOfStore(KVM1, Set.of(), false));
+    assertThat(decide().action()).isEqualTo(Action.KILL);
+  }
+
+  @Test
+  void aProcessIsNotKilledForALossThatIsOverOrNotItsOwnOrStopsItAnyway() {
+    runOnKvm1(/* hasLeases= */ false, /* isSuspended= */ false);
+    for (StoreLoss loss :
+        List.of(
+            lossOfStore(KVM1, Set.of(), true),
+            lossOfStore(KVM1_WITH_NEW_ID, Set.of(), false),
+            new StoreLoss("other", Optional.of(KVM1), Set.of(), false),
+            lossOfStore(KVM1, Set.of(record.run().id().pid()), false))) {
+      losses = List.of(loss);
+      assertThat(decide().action()).as("%s", loss).isNotEqualTo(Action.KILL);
+    }
+  }
+
+  @Test
+  void aProcessIsNotKilledIfItHasLeasesOrIsSuspendedOrHasNoHa() {
+    losses = List.of(lossOfStore(KVM1, Set.of(), false));
+    runOnKvm1(/* hasLeases= */ true, /* isSuspended= */ false);
+    assertThat(decide().action()).isNotEqualTo(Action.KILL);
+
+    runOnKvm1(/* hasLeases= */ false, /* isSuspended= */ true);
+    assertThat(decide().action()).isNotEqualTo(Action.KILL);
+
+    record = record.with(record.guest().packed(false, Optional.empty(), Optional.empty(), 0));
+    runOnKvm1(/* hasLeases= */ false, /* isSuspended= */ false);
+    assertThat(decide().action()).isNotEqualTo(Action.KILL);
+  }
+
+  private void runOnKvm1(boolean hasLeases, boolean isSuspended) {
+    decideOnKvm1As(KVM1);
+    process =
+        Optional.of(
+            new GuestView.LocalProcess(
+                record.run().id(),
+                false,
+                !isSuspended,
+                isSuspended,
+                hasLeases,
+                Optional.of(record)));
+  }
+
+  private static StoreLoss lossOfStore(Member member, Set<Integer> stopped, boolean isOver) {
+    return new StoreLoss(LeaseholdConfig.LOCKSPACE, Optional.of(member), stopped, isOver);
+  }
+
   // ---- the cluster ----
 
   private static LeaseVersion held(Member owner, long lver) {
@@ -344,7 +405,7 @@ class GuestMachineTest {
             true,
             false,
             true,
-            List.of());
+            losses);
     FailoverFacts facts =
         new FailoverFacts(
             List.of(record), offers, Map.of(), it -> !hosts.liveness(it).isGone(), HA::rank, now);
@@ -364,7 +425,7 @@ class GuestMachineTest {
             host,
             Optional.of(cluster),
             Optional.of(record),
-            Optional.empty(),
+            process,
             note,
             Optional.of(examine(nanos, hosts)),
             new GuestView.Progress(

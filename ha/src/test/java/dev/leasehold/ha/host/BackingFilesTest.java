@@ -3,6 +3,10 @@ package dev.leasehold.ha.host;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.naming.DiskFacts;
+import dev.leasehold.cluster.naming.LocalDisks;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainXml;
 import dev.leasehold.libvirt.domain.TrustedDefinitions.Vetted;
 import java.io.IOException;
@@ -53,6 +57,23 @@ class BackingFilesTest {
 
     assertThat(afterOutage(Optional.of(on("/share/base"))).xml().text())
         .contains("<source file='/share/base'></source><backingStore></backingStore>");
+  }
+
+  @Test
+  void afterAnOutageAGuestGetsTheChainOfItsLastStatusFile() {
+    String running = new String(withChain(on("/share/base")), StandardCharsets.UTF_8);
+    DomainStatus status =
+        DomainStatus.parse(
+                "<domstatus state='running' pid='42'>" + running + "</domstatus>", Path.of("/none"))
+            .orElseThrow();
+    byte[] noted = BackingFiles.lastRun(status).orElseThrow().getBytes(StandardCharsets.UTF_8);
+
+    Vetted next =
+        BackingFiles.asInLastRun(
+            DomainXml.parse(withChain("")).orElseThrow(), DomainXml.parse(noted));
+
+    assertThat(next.unfit()).isEmpty();
+    assertThat(next.xml().text()).contains("/share/base");
   }
 
   @Test
@@ -166,5 +187,54 @@ class BackingFilesTest {
             BackingFiles.refusal(
                 found, Optional.empty(), DomainXml.parse(withChain("")), _ -> true))
         .isPresent();
+  }
+
+  // ---- local guests ----
+
+  /** Writes a qcow2 header that names a backing file, unless that name is empty. */
+  private static void writeOverlay(Path image, String backing) throws IOException {
+    byte[] name = backing.getBytes(StandardCharsets.UTF_8);
+    ByteBuffer header = ByteBuffer.allocate(4096).putInt(0, 0x514649fb).putInt(4, 3);
+    header.putLong(8, name.length == 0 ? 0 : 512).putInt(16, name.length).put(512, name);
+    Files.write(image, header.array());
+  }
+
+  /** Whether the guest of an image is local, if only the directory of that image is. */
+  private static boolean isLocal(Path image, Path root) throws IOException {
+    Files.writeString(
+        Files.createDirectories(root.resolve("proc/self")).resolve("mountinfo"),
+        "1 0 999:1 / / rw - ext4 source rw\n");
+    String xml =
+        new String(withChain(""), StandardCharsets.UTF_8).replace("/share/g.qcow2", image + "");
+    return BackingFiles.isLocal(
+        Domain.parse(xml, root).orElseThrow(),
+        new LocalDisks("kvm1", List.of(image.getParent() + ""), new DiskFacts(root)));
+  }
+
+  @Test
+  void aGuestIsLocalOnlyIfEachImageThatItsHeadersNameIsLocal(@TempDir Path root)
+      throws IOException {
+    Path top = Files.createDirectory(root.resolve("local")).resolve("top");
+    Path middle = top.resolveSibling("middle");
+    Path template = Files.createFile(root.resolve("template"));
+    Files.createFile(top.resolveSibling("empty"));
+    writeOverlay(top, "middle");
+
+    for (String backing : List.of("", "empty", top.resolveSibling("empty") + "")) {
+      writeOverlay(middle, backing);
+      assertThat(isLocal(top, root)).as(backing).isTrue();
+    }
+    for (String backing : List.of(template + "", "../template", "rbd:vms/template")) {
+      writeOverlay(middle, backing);
+      assertThat(isLocal(top, root)).as(backing).isFalse();
+    }
+  }
+
+  @Test
+  void headersThatNameEachOtherAreNotFollowedForEver(@TempDir Path root) throws IOException {
+    Path top = Files.createDirectory(root.resolve("local")).resolve("top");
+    writeOverlay(top, "top");
+
+    assertThat(isLocal(top, root)).isTrue();
   }
 }

@@ -2,6 +2,7 @@
 package dev.leasehold.ha.host;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
@@ -16,6 +17,7 @@ import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.ha.control.GuestStarts.Origin;
+import dev.leasehold.ha.control.GuestStarts.Restart;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
@@ -23,14 +25,18 @@ import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.libvirt.client.Libvirt;
+import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.DiskLeases;
 import java.io.ByteArrayInputStream;
+import java.io.IOException;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -38,7 +44,7 @@ import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A restart that libvirt never answers, on a fake clock. */
+/** Starts by a fake libvirt that hangs or refuses, on a fake clock. */
 class GuestStarterTest implements Clock {
   private static final String NAME = "slow-starter";
   private static final GuestRecord LOST =
@@ -51,6 +57,9 @@ class GuestStarterTest implements Clock {
 
   @TempDir Path state;
   private Duration elapsed = Duration.ZERO;
+  private boolean isDaemonEnding;
+  private final List<String> calls = new ArrayList<>();
+  private final List<System.Logger.Level> logged = new ArrayList<>();
 
   @Test
   void theLeaseIoOfTheGuestProlongsItsStart() throws Exception {
@@ -66,9 +75,121 @@ class GuestStarterTest implements Clock {
     assertThat(elapsed).hasMinutes(5);
   }
 
+  // ---- a start that is given up ----
+
+  /** Without the note, the end of the process would count as a stop on purpose. */
+  @Test
+  void onlyTheProcessOfTheHangingStartIsKilledAndItIsNotedFirst() throws Exception {
+    Processes.ProcessId neighbour = new Processes.ProcessId(IDLE.pid() - 1, 1);
+
+    assertThat(abandon(holder("other", neighbour), holder(NAME, IDLE))).isTrue();
+
+    assertThat(calls).containsExactly("note " + IDLE.pid(), "kill -9 " + IDLE.pid());
+  }
+
+  @Test
+  void aStartIsNotOverWhileItsKilledProcessExists() throws Exception {
+    int stuck = (int) ProcessHandle.current().pid(); // The fake port sends no signal.
+
+    assertThat(abandon(holder(NAME, new Processes.ProcessId(stuck, 1)))).isFalse();
+
+    assertThat(elapsed).hasSeconds(10);
+  }
+
+  @Test
+  void aDaemonThatEndsLeavesTheStartAlone() throws Exception {
+    isDaemonEnding = true;
+
+    assertThat(abandon(holder(NAME, IDLE))).isFalse();
+
+    assertThat(calls).isEmpty();
+  }
+
+  private boolean abandon(HolderSnapshot... holders) throws Exception {
+    Leases leases =
+        proxy(Leases.class, (_, _, _) -> new ResourceSnapshot(List.of(holders), List.of()));
+    Processes processes =
+        proxy(Processes.class, (_, _, id) -> Optional.of(handleOf((Processes.ProcessId) id[0])));
+    return prepare(starter(unused(Libvirt.class), leases, processes))
+        .abandon(it -> calls.add("note " + it.pid()));
+  }
+
+  private Processes.Handle handleOf(Processes.ProcessId process) {
+    return proxy(
+        Processes.Handle.class,
+        (_, method, signal) ->
+            method.getName().equals("signal")
+                && calls.add("kill -" + signal[0] + " " + process.pid()));
+  }
+
+  // ---- saved memory of a guest whose CD is missing ----
+
+  @Test
+  void savedMemoryIsRestoredWithoutTheMissingCdAndThenDiscarded() throws Exception {
+    assertThat(autostartWithSavedMemory("")).singleElement().asString().contains("missing.iso");
+
+    assertThat(calls).containsExactly("savedXml", "restore", "discardMemory");
+  }
+
+  @Test
+  void savedMemoryIsKeptIfItsRestoreFails() {
+    assertThatThrownBy(() -> autostartWithSavedMemory("restore"))
+        .isInstanceOf(LibvirtException.class);
+
+    assertThat(calls).containsExactly("savedXml", "restore");
+  }
+
+  @Test
+  void aRestoredGuestCountsAsStartedEvenIfItsSavedMemoryStays() throws Exception {
+    assertThat(autostartWithSavedMemory("discardMemory")).hasSize(1);
+
+    assertThat(logged).containsExactly(System.Logger.Level.WARNING);
+  }
+
+  @Test
+  void aGuestThatARecoveryHasLeftDownIsNotStarted() throws Exception {
+    new HeldGuests(state).hold(LOST.uuid(), "its disk is older than its record");
+
+    assertThatThrownBy(() -> autostartWithSavedMemory("")).isInstanceOf(IOException.class);
+
+    assertThat(calls).isEmpty();
+  }
+
+  /** Returns what the guest must do without. libvirt refuses the call of the given name. */
+  private List<String> autostartWithSavedMemory(String refused) throws Exception {
+    Path memory = Files.createFile(state.resolve(NAME + ".save"));
+    String saved =
+        """
+        <domain><name>%s</name><uuid>%s</uuid><devices><disk type='file' device='cdrom'>
+        <source file='%s'/><target dev='sda'/><readonly/></disk></devices></domain>
+        """
+            .formatted(NAME, LOST.uuid(), state.resolve("missing.iso"));
+    Libvirt libvirt =
+        proxy(
+            Libvirt.class,
+            (_, method, arguments) -> {
+              calls.add(method.getName());
+              if (method.getName().equals(refused)) {
+                throw LibvirtException.refused(refused);
+              }
+              if (method.getName().equals("restore")) {
+                assertThat(arguments[0]).isEqualTo(memory);
+                assertThat((String) arguments[1]).contains("cdrom").doesNotContain("missing.iso");
+              }
+              return saved;
+            });
+    // A name that is an absolute path leads out of libvirt's directory, which only root can write.
+    return starter(libvirt, unused(Leases.class), unused(Processes.class))
+        .autostart(LOST.uuid(), state.resolve(NAME).toString());
+  }
+
+  // ---- the fakes ----
+
   private void restartDuringLeaseIoOf(String guest) throws Exception {
     Leases leases =
-        proxy(Leases.class, (_, _, _) -> new ResourceSnapshot(List.of(holder(guest)), List.of()));
+        proxy(
+            Leases.class,
+            (_, _, _) -> new ResourceSnapshot(List.of(holder(guest, IDLE)), List.of()));
     Libvirt libvirt =
         proxy(
             Libvirt.class,
@@ -79,33 +200,41 @@ class GuestStarterTest implements Clock {
               }
               return null;
             });
-    GuestStarter starter =
-        new GuestStarter(
-            ConfigFiles.of(ConfFile.empty("l"), ConfFile.empty("q")).config(),
-            proxy(LeaseManager.class, (_, _, _) -> leases),
-            new DiskLeases.World(unused(Tasks.class), unused(Processes.class), this, state),
-            libvirt,
-            new GuestWatch(libvirt, proxy(GuestWatch.WatchPort.class, (_, _, _) -> bootNanos())),
-            state,
-            (_, _) -> {},
-            () -> false);
+    prepare(starter(libvirt, leases, unused(Processes.class))).run(() -> false);
+  }
+
+  private GuestStarter starter(Libvirt libvirt, Leases leases, Processes processes)
+      throws Exception {
+    Tasks sleeping =
+        proxy(Tasks.class, (_, _, pause) -> elapsed = elapsed.plus((Duration) pause[0]));
+    return new GuestStarter(
+        ConfigFiles.of(ConfFile.empty("l"), ConfFile.empty("q")).config(),
+        proxy(LeaseManager.class, (_, _, _) -> leases),
+        new DiskLeases.World(sleeping, processes, this, state),
+        libvirt,
+        new GuestWatch(libvirt, proxy(GuestWatch.WatchPort.class, (_, _, _) -> bootNanos())),
+        state,
+        (level, _) -> logged.add(level),
+        () -> isDaemonEnding);
+  }
+
+  private static Restart prepare(GuestStarter starter) throws IOException {
     byte[] xml =
         "<domain><name>%s</name><uuid>%s</uuid><devices/></domain>"
             .formatted(NAME, LOST.uuid())
             .getBytes(StandardCharsets.UTF_8);
     GuestArchive archive =
         GuestArchive.of(Map.of(GuestArchive.RUNNING, new ByteArrayInputStream(xml)));
-    starter
-        .prepare(new RecordWithArchive(LOST, archive), Origin.THIS_HOST, Optional.empty())
-        .run(() -> false);
+    return starter.prepare(
+        new RecordWithArchive(LOST, archive), Origin.THIS_HOST, Optional.empty());
   }
 
-  private HolderSnapshot holder(String guest) {
+  private HolderSnapshot holder(String guest, Processes.ProcessId process) {
     HolderLabel label = HolderLabel.guest(guest, Optional.of(SampleRecords.uuid(guest)));
     boolean commandActive = elapsed.compareTo(LEASE_IO) <= 0;
     return new HolderSnapshot(
         new HolderId(1),
-        IDLE,
+        process,
         Lifetime.PROCESS,
         label,
         Restrictions.NONE,

@@ -129,4 +129,27 @@ class LogicalVolumesTest {
         .hasMessageContaining("has not answered");
     assertThatThrownBy(() -> lvm.run(List.of("true"))).hasMessageContaining("has not answered");
   }
+
+  @Test
+  void theCauseOfAFailureIsInTheLastLinesThatAreNotAboutTheTestMode() {
+    Lvm lvm =
+        new Lvm(
+            List.of("sh", "-c", "printf '  %s\\n' \"$@\" >&2; exit 5", "lvm"),
+            Duration.ofMinutes(1));
+    List<String> output =
+        List.of(
+            "TEST MODE: Metadata will NOT be updated.",
+            "Early.",
+            "First.",
+            "Second.",
+            "Second.",
+            "Test mode: Wiping internal cache",
+            "Wiping internal VG cache",
+            "Reloading config files");
+
+    assertThatThrownBy(() -> lvm.run(output))
+        .isInstanceOf(IOException.class)
+        .hasMessageEndingWith(": First. Second");
+    assertThatThrownBy(() -> lvm.run(List.of("Only."))).hasMessageEndingWith(": Only");
+  }
 }

@@ -3,14 +3,18 @@ package dev.leasehold.ha.host;
 
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.ha.control.GuestProcess.History;
 import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.libvirt.domain.DomainStatus;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -57,5 +61,30 @@ class QemuProcessTest {
         .isEqualTo(first.guest().identities());
     assertThat(next(Optional.of(first), image).guest().identities())
         .isNotEqualTo(first.guest().identities());
+  }
+
+  /** QEMU's user can write the status file, and so could give it the name of another guest. */
+  @Test
+  void aStatusFileThatNamesAnotherGuestIsNotPacked() throws Exception {
+    DomainStatus status =
+        DomainStatus.parse(STATUS.formatted(dir.resolve("image")), dir).orElseThrow();
+    LeaseholdConfig config = ConfigFiles.of(ConfFile.empty("l"), ConfFile.empty("q")).config();
+    QemuProcess genuine = new QemuProcess(new GuestFiles("g", status), config, _ -> {});
+    QemuProcess forged = new QemuProcess(new GuestFiles("other", status), config, _ -> {});
+
+    assertThat(
+            genuine
+                .pack(GuestArchive.EMPTY, false, Optional.empty())
+                .archive()
+                .xml(GuestArchive.RUNNING))
+        .isPresent();
+    assertThatThrownBy(() -> forged.pack(GuestArchive.EMPTY, false, Optional.empty()))
+        .isInstanceOf(IOException.class);
+  }
+
+  @Test
+  void textFromAStatusFileBecomesOneShortLine() {
+    assertThat(GuestFiles.oneLine("a\nb\033[2J")).isEqualTo("a?b?[2J");
+    assertThat(GuestFiles.oneLine("x".repeat(100_000))).hasSize(500);
   }
 }

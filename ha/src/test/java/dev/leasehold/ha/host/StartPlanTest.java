@@ -3,6 +3,7 @@ package dev.leasehold.ha.host;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestStore;
@@ -176,5 +177,15 @@ class StartPlanTest {
     Optional<DomainXml> same = DomainXml.parse(xml.getBytes(UTF_8));
     assertThat(plan(kept, same).xml()).contains("seed.iso");
     assertThat(plan(kept, same.map(it -> it.ejecting("sda"))).xml()).doesNotContain("seed.iso");
+  }
+
+  @Test
+  void aRecordWithoutADefinitionStartsNothing() {
+    GuestStore.RecordWithArchive empty =
+        new GuestStore.RecordWithArchive(kept.record(), GuestArchive.EMPTY);
+
+    assertThatThrownBy(() -> plan(empty, Optional.empty()))
+        .isInstanceOf(IOException.class)
+        .hasMessage(GuestArchive.DAMAGED);
   }
 }

@@ -115,4 +115,16 @@ class HomesTest {
     store.change("m1", it -> it.withDrained(true));
     assertThat(homes().obstacleOn("kvm1", "m2").orElseThrow()).endsWith("drain kvm1 --end");
   }
+
+  @Test
+  void aGuestCannotGoToAHomeThatIsDrainedOrRetired() throws IOException {
+    assertThat(homeAfterMove(2, true)).hasValue("kvm1");
+    assertThat(homes().obstacleOf(web(), "m2")).isEmpty();
+    store.change("m1", it -> it.withDrained(true));
+    assertThat(homes().obstacleOf(web(), "m2"))
+        .isPresent()
+        .isEqualTo(homes().obstacleOn("kvm1", "m2"));
+    store.removeHost("m1");
+    assertThat(homes().obstacleOf(web(), "m2").orElseThrow()).endsWith("home web --set HOST");
+  }
 }

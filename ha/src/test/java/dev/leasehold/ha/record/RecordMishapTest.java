@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 
@@ -193,6 +194,23 @@ class RecordMishapTest {
 
     share.files.putAll(held);
 
+    assertThat(kvm2.record(GUEST)).contains(STOPPED);
+  }
+
+  @Test
+  void theRecoveryOfASiteAmendsAFormerRecordInItsOwnFile() throws IOException {
+    share.writeFormer(RUNNING, 100);
+    assertThat(kvm1.record(GUEST)).contains(RUNNING);
+    Map<String, byte[]> restored = share.copy();
+    takesNoNewNames = true;
+
+    assertThat(kvm1.amendRestored(GUEST, it -> it.ended(End.ON_PURPOSE))).isTrue();
+
+    SealedFiles files = new SealedFiles(share.records, share.key, new UUID(1, 1));
+    FormerRecord amended = FormerRecord.read(files, GUEST, true).orElseThrow();
+    assertThat(amended.serial()).isGreaterThan(100);
+    assertThat(amended.archive().bytes()).isEqualTo(OpenShare.ARCHIVE.bytes());
+    assertThat(share.files.keySet()).isEqualTo(restored.keySet());
     assertThat(kvm2.record(GUEST)).contains(STOPPED);
   }
 
