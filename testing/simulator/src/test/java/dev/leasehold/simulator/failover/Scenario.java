@@ -490,6 +490,7 @@ public final class Scenario implements World.Driver {
       case "shutdown", "destroy" -> running.get().end(End.ON_PURPOSE);
       case "suspend" -> running.get().enter(Qemu.Phase.SUSPENDED);
       case "resume" -> libvirt.resume(running.get());
+      case "detach-disk" -> await(host, () -> libvirt.detachDisks(running.get()));
       case "blockcopy" -> running.get().beginBlockJob();
       case "migrate" -> {
         FailoverHost target = host(operands.get(1));

@@ -164,10 +164,12 @@ final class SimDaemon {
 
   /** Keeps the losses of the store as the daemon's journal does. */
   private final class LossListener implements LeaseListener {
+    private Optional<Member> member = Optional.empty();
+
     @Override
     public void lost(Name lockspace, LossReason reason, String message) {
       host.mayCountAsDead();
-      losses.add(new StoreLoss(lockspace.toString(), Optional.empty(), Set.of(), false));
+      losses.add(new StoreLoss(lockspace.toString(), member, Set.of(), false));
       if (reason == LossReason.EXPIRED && world.settings().restartsAfterOutage()) {
         controllers.scheduler().outageStopsGuests();
       }
@@ -187,6 +189,7 @@ final class SimDaemon {
     @Override
     public void joined(LockspaceView lockspace) {
       host.mayCountAsDead(); // The other hosts take a moment to see that this host is back.
+      member = Optional.of(new Member(lockspace.spec().hostId(), lockspace.generation()));
       changeOpenLoss(
           lockspace.spec().name(),
           it -> new StoreLoss(it.lockspace(), it.member(), it.pids(), true));

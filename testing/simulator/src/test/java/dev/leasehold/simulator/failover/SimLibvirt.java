@@ -350,6 +350,18 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
             state -> startCpusAfterMigration(qemu, state), () -> qemu.enter(Qemu.Phase.RUNNING));
   }
 
+  /**
+   * Releases all leases of a process that runs on. The model's definition keeps the disks, so this
+   * is true to libvirt only while the host cannot write the guest's record.
+   */
+  void detachDisks(Qemu qemu) {
+    try {
+      daemon.manager().leases().releaseAll(qemu.holder());
+    } catch (LeaseException e) {
+      host.log("the release continues in the background: " + e.getMessage());
+    }
+  }
+
   // ---- one start ----
 
   private void start(SimDefinition definition, Vm.Start how) throws IOException, LeaseException {

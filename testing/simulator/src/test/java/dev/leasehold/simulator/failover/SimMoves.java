@@ -305,7 +305,8 @@ final class SimMoves implements GuestMoves {
   @Override
   public Optional<String> obstacleToBoot(Guest guest, GuestRecord record) throws LibvirtException {
     reach(Step.PREPARATION, guest.uuid());
-    return Optional.empty();
+    return Optional.of("its image was replaced")
+        .filter(_ -> world.guest(guest.uuid()).has(Vm.Trait.REPLACED_IMAGE));
   }
 
   @Override

@@ -81,6 +81,8 @@ final class Vm {
   enum Trait {
     LOCAL_DISK,
     UNMIGRATABLE,
+    /** The paths in the guest's definition no longer lead to the images that it has open. */
+    REPLACED_IMAGE,
     CHECKPOINT,
     /** The guest changes its memory faster than a migration copies it. */
     BUSY,
