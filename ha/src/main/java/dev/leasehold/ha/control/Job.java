@@ -95,12 +95,7 @@ final class Job {
     return connections;
   }
 
-  /** Returns all operations, those that have ended included, in the order of their creation. */
-  List<Operation> operations() {
-    return operations;
-  }
-
-  /** Returns the moves among the {@link #operations}. */
+  /** Returns all moves, those that have ended included, in the order of their creation. */
   Stream<Move> moves() {
     return operations.stream().filter(Move.class::isInstance).map(Move.class::cast);
   }

@@ -31,9 +31,7 @@ public interface GuestRecords {
   record RecordsAndPolicies(List<GuestRecord> records, Map<String, Policy> policies) {}
 
   /** Returns the records and the policies, for which the real storage is polled only once. */
-  default RecordsAndPolicies recordsAndPolicies() throws IOException {
-    return new RecordsAndPolicies(records(), policies());
-  }
+  RecordsAndPolicies recordsAndPolicies() throws IOException;
 
   /** Returns the offers of all hosts that have ever made one. */
   List<Offer> offers() throws IOException;
