@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.opentest4j.TestAbortedException;
+import org.junit.jupiter.api.Assumptions;
 
 /** Finds and runs the external programs that the tests need. */
 public final class Programs {
@@ -62,7 +62,7 @@ public final class Programs {
   public static void needFuse() {
     Needs.packages(missingFuse());
     if (!mayMountFuse()) {
-      throw new TestAbortedException("needs /dev/fuse");
+      Assumptions.abort("needs /dev/fuse");
     }
   }
 

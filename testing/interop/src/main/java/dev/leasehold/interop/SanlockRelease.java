@@ -5,7 +5,7 @@ import dev.leasehold.testkit.Needs;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import org.opentest4j.TestAbortedException;
+import org.junit.jupiter.api.Assumptions;
 
 /**
  * A release of the C program: the installed one, or one of a later Debian, unpacked beside it and
@@ -37,11 +37,11 @@ public enum SanlockRelease {
       return;
     }
     if (Needs.find("apt-get").isEmpty() || !"amd64".equals(System.getProperty("os.arch"))) {
-      throw new TestAbortedException("needs apt-get and an amd64 machine");
+      Assumptions.abort("needs apt-get and an amd64 machine");
     }
     Programs.Result unpacked = unpacked();
     if (unpacked.status() != 0) {
-      throw new TestAbortedException("needs sanlock of Debian " + suite + ": " + unpacked.output());
+      Assumptions.abort("needs sanlock of Debian " + suite + ": " + unpacked.output());
     }
   }
 

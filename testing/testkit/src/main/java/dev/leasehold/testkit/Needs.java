@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.stream.Stream;
-import org.opentest4j.TestAbortedException;
+import org.junit.jupiter.api.Assumptions;
 
 /**
  * Skips a test whose programs are not installed, and names their Debian packages in the form that
@@ -113,7 +113,8 @@ public final class Needs {
   /** Skips the test unless this collection of missing Debian packages is empty. */
   public static void packages(Collection<String> missing) {
     if (!missing.isEmpty()) {
-      throw new TestAbortedException("needs packages: " + String.join(" ", new TreeSet<>(missing)));
+      // To throw JUnit's exception here would load it with this class, and the bench has no JUnit.
+      Assumptions.abort("needs packages: " + String.join(" ", new TreeSet<>(missing)));
     }
   }
 
