@@ -187,7 +187,7 @@ final class UnrecordedGuests {
     for (HostList host : hosts) {
       int leftOut = host.list().leftOut();
       for (Listed guest : host.list().guests()) {
-        // An appliance of libguestfs ends with its host for good, and nobody misses it.
+        // A libguestfs appliance is temporary, so it is not reported as down when its host fails.
         boolean isGone = host.hasFailed() && Domain.isApplianceName(guest.name());
         if (!index.describes(guest) && !isGone) {
           Guest row = row(guest, host, hasHa);

@@ -145,7 +145,7 @@ class StatusBesideDaemonTest {
       try (FileChannel file = FileChannel.open(box.lockspace(), StandardOpenOption.WRITE)) {
         file.truncate(0);
       }
-      // Both forms are asked for at the same time, because the risk lasts only 32 s.
+      // The leases are at risk for only 32 s, so the text and the JSON are polled at the same time.
       FutureTask<String> riskText =
           new FutureTask<>(() -> box.pollUntil(out -> out.contains("AT RISK: host id"), text));
       Thread.ofPlatform().start(riskText);

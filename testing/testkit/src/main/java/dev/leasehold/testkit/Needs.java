@@ -113,7 +113,8 @@ public final class Needs {
   /** Skips the test unless this collection of missing Debian packages is empty. */
   public static void packages(Collection<String> missing) {
     if (!missing.isEmpty()) {
-      // To throw JUnit's exception here would load it with this class, and the bench has no JUnit.
+      // The benchmarks use this class without JUnit. With a throw statement, the JVM would need
+      // JUnit's exception class as soon as it loads this class.
       Assumptions.abort("needs packages: " + String.join(" ", new TreeSet<>(missing)));
     }
   }

@@ -114,7 +114,7 @@ class FrozenStorageTest {
     lab.define("a", "db2", lab.disk("db2.raw"));
     lab.start("a", "web1").succeeded();
     storage("hang");
-    // The risk lasts only 20 s, and the other views may take as long on a busy machine.
+    // Status says AT RISK for only 20 s. The other commands may take as long on a busy machine.
     CompletableFuture<String> atRisk = inBackground(() -> awaitStatus("AT RISK"));
     viewsAnswerWithTheirAge();
     assertThat(atRisk.join())
