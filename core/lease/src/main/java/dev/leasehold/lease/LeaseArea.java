@@ -212,17 +212,23 @@ public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
   }
 
   LeaseException failed(Outcome.Failed failed) {
-    ErrorCode code = ErrorCode.ofErrno(failed.errno());
-    boolean isFull = code == ErrorCode.ENOSPC || code == ErrorCode.EDQUOT;
-    return new LeaseException(
-        code,
-        store.path()
-            + ": "
-            + failed.operation()
-            + (failed.errno() == Reason.CUT_OFF_ERRNO
-                ? " failed: " + Reason.CUT_OFF
-                : " failed with errno " + failed.errno())
-            + (isFull ? ", because the storage is full" : ""));
+    return ErrorCode.ofErrno(failed.errno())
+        .fault("%s: %s failed: %s".formatted(store.path(), failed.operation(), cause(failed)));
+  }
+
+  /** The sentence of an {@link ErrorCode} will not do, since it also covers faults of requests. */
+  private static String cause(Outcome.Failed failed) {
+    if (failed.errno() == Reason.CUT_OFF_ERRNO) {
+      return Reason.CUT_OFF;
+    }
+    return switch (ErrorCode.ofNumber(-failed.errno()).orElse(ErrorCode.ERROR)) {
+      case ENOSPC, EDQUOT -> "the storage is full";
+      case EIO, EREMOTEIO -> "the storage reported an I/O error";
+      case EMSGSIZE -> "the file or device ends too early";
+      case ESTALE -> "the file was removed or replaced on the server";
+      case EROFS -> "the file system is read-only";
+      default -> "error number " + failed.errno();
+    };
   }
 
   LeaseException timedOut(String operation, long at, int length) {

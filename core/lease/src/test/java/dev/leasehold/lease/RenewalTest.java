@@ -19,6 +19,7 @@ import dev.leasehold.ondisk.HostEvent;
 import dev.leasehold.ondisk.LeaderBuilder;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.Reason;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.UnaryOperator;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Renewing and giving back a host id (docs/spec/algorithms.md 2.3, 2.4; ondisk.md 10, renewal). */
@@ -137,6 +139,21 @@ class RenewalTest {
     corrupt(renew(), ErrorCode.RENEW_OWNER);
     mine.encode(lockspace.disk.bytes(), 0);
     assertThat(renew()).isInstanceOf(Renewed.class);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "5, the storage reported an I/O error",
+    "28, the storage is full",
+    "30, the file system is read-only",
+    "90, the file or device ends too early",
+    "116, the file was removed or replaced on the server",
+    "512, '" + Reason.CUT_OFF + "'",
+    "4095, error number 4095"
+  })
+  void saysInWordsWhyATransferHasFailed(int errno, String cause) {
+    joiner.store.fates(op -> TransferOutcome.fails(errno));
+    assertThat(((Failed) renew()).cause().detail()).endsWith(" failed: " + cause);
   }
 
   @Test
