@@ -56,6 +56,15 @@ await_protection() {
   await_output kvm2 'leasehold status --all' 'because kvm1 promise'
 }
 
+# A host that has just joined takes no lease before the long time, until one run of its daemon has seen two renewals of the
+# owner (docs/internals/outage-design.md). The scenes measure the usual failover, so they begin after that minute.
+await_end_of_doubts() {
+  local host
+  for host in kvm1 kvm2; do
+    poll=5 within 180 "the end of the doubts of $host" on $host '! grep -rs ^doubted /var/lib/leasehold/witnesses'
+  done
+}
+
 # Waits until each host has published what it offers to the guests of the other.
 await_offers() { await_output kvm1 'leasehold check' '3 of 3 HA guests would fail over'; }
 

@@ -94,6 +94,7 @@ play_site() { # STAGE-OF-SNAPSHOT WANTED-STAGE CHAIN-NUMBER SCENE-NUMBER SCENE..
   begin_watching_headlines
   for scene in "${@:5}"; do
     [ $scene_number = "$4" ] || restore_site
+    await_end_of_doubts
     say "the scene $scene begins"
     began=$SECONDS
     begin_counting
