@@ -123,10 +123,10 @@ class KnownStoreTest {
         .hasMessageContaining("nothing is mounted at " + point + ", for which /etc/fstab has a")
         .hasMessageEndingWith("mount it: mount " + point);
     assertThatThrownBy(() -> of(leases).requireSame(Optional.of(OURS)))
-        .hasMessageContaining("nothing is mounted");
+        .hasMessageEndingWith("mount " + point);
     String there = "22 21 0:21 / " + point.replace(" ", "\\040") + " rw - ";
     file("proc/self/mountinfo", mounts + there + "autofs x rw\n");
-    assertThatThrownBy(() -> of(leases).requireNew()).hasMessageContaining("nothing is mounted");
+    assertThatThrownBy(() -> of(leases).requireNew()).hasMessageEndingWith("mount " + point);
     file("proc/self/mountinfo", mounts + there + "nfs4 nas:/a rw\n");
     of(leases).requireNew();
     Files.delete(root.resolve("etc/fstab"));

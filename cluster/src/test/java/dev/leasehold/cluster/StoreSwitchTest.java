@@ -97,6 +97,6 @@ class StoreSwitchTest {
     Files.writeString(root.resolve("proc/self/mountinfo"), "21 1 0:20 / / rw - ext4 /dev/sda rw\n");
     assertThatThrownBy(() -> change(ENOENT).requireFormerVacated())
         .isInstanceOf(LeaseFailure.class)
-        .hasMessageContaining("nothing is mounted at /mnt/old, for which /etc/fstab has a mount");
+        .hasMessageContaining("mount /mnt/old");
   }
 }

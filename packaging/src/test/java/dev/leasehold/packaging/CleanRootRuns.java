@@ -3,6 +3,7 @@ package dev.leasehold.packaging;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
 import dev.leasehold.testkit.Waiting;
@@ -111,7 +112,7 @@ class CleanRootRuns {
         ok(
             "leasehold run --quiet --io-timeout 5 --disk /disk -- sh -c"
                 + " 'leasehold why --in-use --no-wait /disk; echo done'");
-    assertThat(out).contains("disk /disk is in use by").endsWith("done\n");
+    assertThat(out).contains("disk /disk " + InUse.EXCLUSIVELY).endsWith("done\n");
   }
 
   @Test
@@ -131,7 +132,8 @@ class CleanRootRuns {
       upgrade("99.1");
       assertThat(ok("dpkg-query -W -f '${Version}' leasehold")).isEqualTo("99.1");
       assertThat(run.isAlive()).isTrue();
-      assertThat(sh("leasehold why --in-use /disk").out()).contains("disk /disk is in use by");
+      assertThat(sh("leasehold why --in-use /disk").out())
+          .contains("disk /disk " + InUse.EXCLUSIVELY);
       Tool.Result second = sh("leasehold run --quiet --disk /disk -- true");
       assertThat(second.code()).as(second.out()).isEqualTo(75);
       run.getOutputStream().write('\n');

@@ -160,9 +160,39 @@ class LibvirtServiceRuns {
     assertThat(kvm1.ok("virsh domstate saved --reason")).doesNotContain("booted");
   }
 
-  /** A busy machine can only lengthen the time between the starts. */
+  /** libvirt would not restore this guest, and a boot would lose what it has in its memory. */
   @Test
   @Order(7)
+  void aSavedGuestIsRestoredWithoutItsDeletedCd() throws Exception {
+    hosts.configure("restart_guests", "all");
+    PatternGuest guest = PatternGuest.onBothHosts(hosts, "installed", PLAIN);
+    String cd = "/var/lib/libvirt/images/installer.iso";
+    kvm1.ok(
+        """
+        set -e; truncate -s 1M %s
+        virsh attach-disk installed %1$s hdc --type cdrom --mode readonly --config
+        virsh autostart installed; virsh start installed
+        """
+            .formatted(cd));
+    guest.write(kvm1);
+    kvm1.ok("virsh managedsave installed && rm " + cd);
+
+    kvm1.shutDown();
+    kvm1.reboot();
+
+    awaitRunning(kvm1, "installed");
+    assertThat(kvm1.ok("virsh domstate installed --reason")).contains("restored");
+    assertThat(kvm1.ok("virsh domblklist installed")).doesNotContain(cd);
+    assertThat(kvm1.ok("virsh domblklist installed --inactive")).contains(cd);
+    kvm1.until("virsh dominfo installed | grep 'Managed save: *no'");
+    guest.write(kvm1);
+    kvm1.ok("virsh autostart installed --disable");
+    guest.destroyAndCheckImage(kvm1);
+  }
+
+  /** A busy machine can only lengthen the time between the starts. */
+  @Test
+  @Order(8)
   void autostartKeepsLibvirtsDelay() throws Exception {
     hosts.configure("restart_guests", "all");
     replaceLibvirtGuests(kvm1, "auto_start_delay = 30000");
@@ -186,7 +216,7 @@ class LibvirtServiceRuns {
    * file. This does not show how the two daemons differ otherwise.
    */
   @Test
-  @Order(8) // This test removes libvirtd's units from kvm1.
+  @Order(9) // This test removes libvirtd's units from kvm1.
   void aVirtqemudThatRootHasStoppedStaysStopped() throws Exception {
     hosts.configure("restart_guests", "all");
     kvm1.ok(TestScripts.command(LibvirtServiceRuns.class, "become-virtqemud.sh"));

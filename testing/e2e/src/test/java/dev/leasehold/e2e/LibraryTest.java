@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.library.Leasehold;
 import dev.leasehold.library.LeaseholdException;
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
@@ -183,7 +184,8 @@ class LibraryTest {
                   "-c",
                   script)
               .awaitOut("started");
-      assertThat(user.ask("acquire job")).startsWith("busy: lease job is in shared use by sh ");
+      assertThat(user.ask("acquire job"))
+          .startsWith("busy: lease job " + InUse.sharedByProcess("sh"));
       user.runOrFail("share job");
       user.runOrFail("close job");
       run.input("end\n").expect(0);

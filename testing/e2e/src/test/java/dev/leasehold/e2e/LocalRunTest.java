@@ -3,6 +3,7 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.Waiting;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,7 +27,7 @@ class LocalRunTest {
 
   private static void assertBusy(Sandbox box, String disk) throws Exception {
     assertThat(run(box, disk, "--", "echo", "never").expect(75).err())
-        .contains("disk " + box.directory().resolve(disk) + " is in use by sh -c ")
+        .contains("disk " + box.directory().resolve(disk) + " " + InUse.byProcess("sh -c"))
         .contains(") on this host, ");
   }
 
@@ -57,7 +58,7 @@ class LocalRunTest {
               + "<disk type='file'><source file='%s'/></disk></devices></domain></domstatus>"
                   .formatted(disk));
       assertThat(run(box, "a.img", "--", "echo", "never").expect(75).err())
-          .contains("a.img is in use by guest web1 on this host");
+          .contains("a.img " + InUse.byGuest("web1") + " on this host");
       box.disk("b.img");
       run(box, "b.img", "--", "true").expect(0);
     }
@@ -112,7 +113,7 @@ class LocalRunTest {
       run(box, "b.img:shared", "--disk", "a.img", "--", "true").expect(0);
       run(box, "b.img:ro", "--", "true").expect(0);
       Cli both = run(box, "a.img", "--disk", "b.img", "--", "true").expect(75);
-      assertThat(both.err()).contains("b.img is in shared use by sh -c");
+      assertThat(both.err()).contains("b.img " + InUse.sharedByProcess("sh -c"));
       run(box, "a.img", LONG).awaitOut("started");
       String status = box.start("status", "--all").expect(0).out();
       assertThat(status).startsWith("protected").containsPattern("exclusive +here .*a.img");

@@ -4,6 +4,7 @@ package dev.leasehold.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.console.disk.Disk;
+import dev.leasehold.testkit.InUse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -34,7 +35,7 @@ class OneDiskTest {
     assertThat(run.out()).isEmpty();
     // Its name is noted down a moment after it has the lease.
     box.pollUntilResult(
-            out -> out.contains(" is in use by sh "), "why", "--in-use", disk.toString())
+            out -> out.contains(InUse.byProcess("sh")), "why", "--in-use", disk.toString())
         .expect(0);
   }
 
@@ -170,9 +171,7 @@ class OneDiskTest {
       Path disk = box.disk("vm.qcow2");
       Path link = Files.createSymbolicLink(box.directory().resolve("link"), disk);
       Cli other = box.run(line(List.of("--disk", link.toString()), NEVER)).expect(64);
-      assertThat(other.err())
-          .contains("disk " + link + " is also called " + disk)
-          .contains("add --identity path");
+      assertThat(other.err()).contains("" + link, "" + disk, "--identity path");
       box.run("--identity", "path", "--disk", link.toString(), "--", "true").expect(0);
       assertThat(box.leases().resolve(Disk.leaseName(link.toString()))).exists();
       box.run("--identity", "canonical", "--disk", link.toString(), "--", "true").expect(0);

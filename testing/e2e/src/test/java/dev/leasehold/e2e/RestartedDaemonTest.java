@@ -286,8 +286,7 @@ class RestartedDaemonTest {
           .contains("NOT THERE ANY MORE")
           .doesNotContain("creates it");
       assertThat(box.run("--disk", "" + box.disk("b.img"), "--", "true").expect(78).err())
-          .contains("is not the one that this host has used")
-          .contains("there is none now");
+          .contains("" + box.leases(), "leasehold setup --recover");
       assertThat(box.leases()).isDirectoryNotContaining(Files::isRegularFile);
       assertThat(guest.isAlive()).isTrue();
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.linux.HostName;
+import dev.leasehold.testkit.InUse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -109,7 +110,7 @@ class RunTest {
       for (Cli refused : List.of(here, there)) {
         assertThat(refused.out()).isEmpty();
         assertThat(refused.err())
-            .contains("disk " + disk + " is in use by sh ")
+            .contains("disk " + disk + " " + InUse.byProcess("sh"))
             .contains(" (pid " + command + ") on ")
             .contains(HostName.current() + " (host id 1) since ")
             .containsPattern("since ([0-9-]{10} )?[0-9][0-9]:[0-9][0-9]") // the date at midnight
@@ -169,7 +170,7 @@ class RunTest {
       first.awaitOut("started");
       second.awaitOut("started");
       Cli alone = box.otherMachine("three").run(disk(disk, "--", "true")).expect(75);
-      assertThat(alone.err()).contains("disk " + disk + " is in shared use by sh (pid");
+      assertThat(alone.err()).contains("disk " + disk + " " + InUse.sharedByProcess("sh"));
       box.otherMachine("four").run("--disk", disk + ":ro", "--", "true").expect(0);
       assertThat(first.isAlive()).isTrue();
       assertThat(second.isAlive()).isTrue();

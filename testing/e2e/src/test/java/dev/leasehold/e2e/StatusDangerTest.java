@@ -3,6 +3,7 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.Slow;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -105,7 +106,7 @@ class StatusDangerTest {
           .awaitErr("event=lockspace_joined");
       daemon.signal("STOP");
       guest.destroyForcibly().waitFor();
-      String used = " is in use by guest web1";
+      String used = " " + InUse.byGuest("web1");
       machine
           .query("why", "--in-use", "" + disk, "--no-wait", "--lease-dir", "" + box.leases())
           .expect(0);
@@ -180,7 +181,7 @@ class StatusDangerTest {
           guests.resolve("web1.xml"), source + "<shareable/></disk></devices></domain>");
       pollFor(box, "guest web1 can start", "why", "web1").expect(0);
       Files.writeString(guests.resolve("web1.xml"), source + "</disk></devices></domain>");
-      pollFor(box, "is in shared use by guest db3", "why", "web1").expect(1);
+      pollFor(box, InUse.sharedByGuest("db3"), "why", "web1").expect(1);
     }
   }
 }

@@ -191,7 +191,7 @@ class StatusOutputsTest {
       StatusOutputs all = StatusOutputs.of(machine, two);
       all.awaitPage(() -> state(all.status()).equals("alive"));
       assertThat(two.start("web1", two.process(), disk))
-          .contains("disk " + disk + " is in use by guest web1 ")
+          .contains("disk " + disk + " " + InUse.byGuest("web1"))
           .contains(" on host kvm1 (host id 1) since ");
 
       Processes.killWithGuard(daemon.pid());

@@ -8,6 +8,7 @@ import dev.leasehold.console.disk.Disk;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.OwnName;
 import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.JsonReader;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -128,12 +129,12 @@ class ViewTest {
 
   private static void why(Sandbox box, Path a, Path b, Path c, String dir) throws Exception {
     assertThat(alive(1, box, "why", "--in-use", "--lease-dir", dir, "a.img").out())
-        .startsWith("disk " + a + " is in use by sh (pid ")
+        .startsWith("disk " + a + " " + InUse.byProcess("sh"))
         .contains(") on host " + HostName.current() + " (host id 1) since ")
         .contains("; the host is alive (last renewal ")
         .hasLineCount(1);
     assertThat(box.start("why", "--in-use", "--lease-dir", dir, b.toString()).expect(0).out())
-        .contains("disk " + b + " is in shared use by sh ")
+        .contains("disk " + b + " " + InUse.sharedByProcess("sh"))
         .hasLineCount(2);
     assertThat(box.start("why", "--in-use", "--lease-dir", dir, c.toString()).expect(1).out())
         .isEqualTo("disk " + c + " is free\n");
@@ -146,7 +147,7 @@ class ViewTest {
         .contains("unused is free: nobody ever took a lease on it in " + dir);
     String file = dir + "/" + Disk.leaseName(a.toString());
     assertThat(box.start("why", "--in-use", "--no-wait", file).expect(0).out())
-        .startsWith("disk " + a + " is in use by sh ");
+        .startsWith("disk " + a + " " + InUse.byProcess("sh"));
     Map<String, Object> answer =
         json(box.start("why", "--in-use", "--json", "--lease-dir", dir, b.toString()));
     assertThat(answer.get("in_use")).isEqualTo(true);

@@ -3,6 +3,7 @@ package dev.leasehold.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.JvmCommand;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
@@ -292,7 +293,7 @@ abstract class RunByDaemon {
 
     // To the daemon that run is another host.
     String[] again = {"run", "--lease-dir", "" + leases, "--disk", "" + other, "--", "true"};
-    String held = "disk " + other + " is in use by sh (pid ";
+    String held = "disk " + other + " " + InUse.byProcess("sh") + " (pid ";
     Pattern there =
         Pattern.compile(Pattern.quote(held) + "\\d+\\) on host \\S+ \\(host id 1\\) since ");
     lab.await(

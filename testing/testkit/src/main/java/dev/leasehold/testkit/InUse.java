@@ -2,8 +2,8 @@
 package dev.leasehold.testkit;
 
 /**
- * How a test recognizes that libvirt refuses a disk because somebody holds its lease. {@code virsh}
- * has one exit code for all failures, and libvirt's "resource busy" also stands for other refusals,
+ * How a test recognizes that a disk is refused because somebody holds its lease. {@code virsh} has
+ * one exit code for all failures, and libvirt's "resource busy" also stands for other refusals,
  * such as that of a stale memory state. The engine's {@code CulpritTest} asserts the whole wording.
  */
 public final class InUse {
@@ -23,5 +23,15 @@ public final class InUse {
   /** Returns a part of the refusal for a disk that this guest shares. */
   public static String sharedByGuest(String name) {
     return SHARED + " guest " + name;
+  }
+
+  /** Returns a part of the refusal for a disk that a process with this command line holds. */
+  public static String byProcess(String command) {
+    return EXCLUSIVELY + " " + command;
+  }
+
+  /** Returns a part of the refusal for a disk that a process with this command line shares. */
+  public static String sharedByProcess(String command) {
+    return SHARED + " " + command;
   }
 }

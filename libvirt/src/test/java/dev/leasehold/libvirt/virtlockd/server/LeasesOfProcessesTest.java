@@ -36,6 +36,7 @@ import dev.leasehold.libvirt.leases.Wanted;
 import dev.leasehold.libvirt.virtlockd.rpc.LockCall;
 import dev.leasehold.libvirt.virtlockd.rpc.RpcError;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -239,7 +240,7 @@ class LeasesOfProcessesTest {
         .isInstanceOf(TimeoutException.class);
     second.is(STARTING, "/images/late");
 
-    assertThat(answer.get()).contains("is in use by guest late");
+    assertThat(answer.get()).contains(InUse.byGuest("late"));
   }
 
   @Test

@@ -17,6 +17,7 @@ import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.libvirt.leases.Wanted;
 import dev.leasehold.libvirt.virtlockd.rpc.RpcError;
+import dev.leasehold.testkit.InUse;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -146,7 +147,7 @@ class SharedDirectoryTest {
     Files.delete(mount);
     Files.createSymbolicLink(mount, storage);
     eventually(() -> two.cluster.obstacle().isEmpty());
-    assertThat(start(two, "web")).contains("is in use by guest web").contains("on host kvm1");
+    assertThat(start(two, "web")).contains(InUse.byGuest("web")).contains("on host kvm1");
   }
 
   /** {@code rm -f} under a running guest. */
@@ -172,7 +173,7 @@ class SharedDirectoryTest {
     removeAllIn(directory.resolve("kvm1/state/lease-directories"));
     eventually(() -> one.cluster.obstacle().isEmpty() && two.cluster.obstacle().isEmpty());
     assertThat(start(two, "web")).isEqualTo("granted");
-    assertThat(start(one, "web")).contains("is in use by guest web");
+    assertThat(start(one, "web")).contains(InUse.byGuest("web"));
   }
 
   /** A copy of the lease directory, on another server perhaps. */
@@ -204,7 +205,7 @@ class SharedDirectoryTest {
     one = restarted(one, "kvm1", 1, next);
     assertThat(start(one, "web")).isEqualTo("granted");
     eventually(() -> two.cluster.obstacle().isEmpty() && two.cluster.joinedBy().isEmpty());
-    assertThat(start(two, "web")).contains("is in use by guest web").contains("on host kvm1");
+    assertThat(start(two, "web")).contains(InUse.byGuest("web")).contains("on host kvm1");
   }
 
   /** It was off meanwhile, and has the old configuration: each could start the other's guests. */
@@ -221,7 +222,7 @@ class SharedDirectoryTest {
     one = restarted(one, "kvm1", 1, directory.resolve("kvm1/leases"));
     assertThat(start(one, "web")).isEqualTo("granted");
     eventually(() -> two.cluster.obstacle().isEmpty() && two.cluster.joinedBy().isEmpty());
-    assertThat(start(two, "web")).contains("is in use by guest web").contains("on host kvm1");
+    assertThat(start(two, "web")).contains(InUse.byGuest("web")).contains("on host kvm1");
   }
 
   /** libvirt asks again for all that it has, and ends a guest that is refused. */
@@ -268,6 +269,6 @@ class SharedDirectoryTest {
     two = restarted(two, "kvm2", 2, copy);
     assertThat(start(two, "web")).isEqualTo("granted");
     one = restarted(one, "kvm1", 1, copy);
-    assertThat(start(one, "web")).contains("is in use by guest web").contains("on host kvm2");
+    assertThat(start(one, "web")).contains(InUse.byGuest("web")).contains("on host kvm2");
   }
 }

@@ -86,6 +86,8 @@ class OneHostPerGuestTest {
     assertThat(libvirt.objectionTo(hardware.formatted("ib700"))).isEmpty();
     assertThat(libvirt.objectionTo(hardware.formatted("newfangled")).orElseThrow())
         .contains("newfangled");
+    assertThat(libvirt.completed(hardware.formatted("ib700")))
+        .contains("<watchdog model='ib700' action='reset'/>", "model='pci-root'");
     assertThat(definedOn("b")).isEmpty();
   }
 
