@@ -166,7 +166,9 @@ class GuestIdentityRuns {
           guest.writeOn("a");
           virsh("a", "suspend asleep");
           lab.run("migrate", "a", "asleep", "--persistent").succeeded();
-          virsh("b", "destroy asleep");
+          // A start before the end is recorded may be refused with "try again". The simulator plays
+          // that in a-start-overtakes-the-end-of-a-suspended-arrival.txt.
+          guest.stopOn("b");
 
           guest.startOn("b");
           guest.assertNewestOn("b");
