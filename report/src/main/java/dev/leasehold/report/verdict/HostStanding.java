@@ -84,11 +84,7 @@ public record HostStanding(
       case JOINING, LEAVING ->
           Optional.of(
               ProblemKind.NOT_READY.problem().because("this host is leaving the lease directory"));
-      case LOST -> {
-        String mustEnd = holders.isEmpty() ? "" : "; " + holders.describe() + " must end";
-        yield Optional.of(
-            ProblemKind.LEASE_LOST.problem().because("the leases of this host" + mustEnd));
-      }
+      case LOST -> Optional.of(justLost());
       case FAILING -> Optional.of(atRisk(ProblemKind.RENEWAL_FAILED, space, now));
       case AT_RISK -> Optional.of(atRisk(ProblemKind.LEASE_AT_RISK, space, now));
       case MISSING -> Optional.of(missing(space));
@@ -121,17 +117,28 @@ public record HostStanding(
     Map<StopOutcome, HolderNames> all = outcomes.of(loss.holders());
     all.forEach((fate, those) -> message.append("; ").append(fate.describe(those)));
     HolderNames running = all.get(StopOutcome.RUNS);
-    String then =
-        running == null
-            ? afterLoss(now)
-            : running.isSingular()
-                ? "do not start it on another host before it has ended"
-                : "do not start them on another host before they have ended";
+    String then = running == null ? afterLoss(now) : doNotStart(running);
     return ProblemKind.LEASE_LOST
         .problem()
         .with(Field.SINCE, loss.at().truncatedTo(ChronoUnit.SECONDS))
         .because(message.toString())
         .with(Field.REMEDY, then);
+  }
+
+  /** The problem in the moment between the loss of the leases and the record of that loss. */
+  private Problem justLost() {
+    Problem lost = ProblemKind.LEASE_LOST.problem();
+    String cause = "the lease of this host is no longer valid";
+    return holders.isEmpty()
+        ? lost.because(cause)
+        : lost.because(cause + "; " + holders.describe("is being stopped", "are being stopped"))
+            .with(Field.REMEDY, doNotStart(holders));
+  }
+
+  private static String doNotStart(HolderNames running) {
+    return running.isSingular()
+        ? "do not start it on another host before it has ended"
+        : "do not start them on another host before they have ended";
   }
 
   private String afterLoss(Instant now) {

@@ -195,6 +195,15 @@ class DaemonStandingTest {
                 + " ended");
   }
 
+  @Test
+  void thatAlsoHoldsBeforeTheLossIsRecorded() {
+    assertThat(line(problem(standing(space("disks", Health.LOST, 80)))))
+        .startsWith("LEASES LOST")
+        .endsWith(
+            ": the lease of this host is no longer valid; guest web1 is being stopped; do not start"
+                + " it on another host before it has ended");
+  }
+
   private static Problem joiningBy(Instant latest) {
     return problem(
         new HostStanding(
