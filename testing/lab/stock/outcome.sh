@@ -56,8 +56,8 @@ await_protection() {
   await_output kvm2 'leasehold status --all' 'because kvm1 promise'
 }
 
-# A host that has just joined takes no lease before the long time, until one run of its daemon has seen two renewals of the
-# owner (docs/internals/outage-design.md). The scenes measure the usual failover, so they begin after that minute.
+# A host that has just joined doubts the other host, and would take its leases only after the long time. The doubt ends when one
+# daemon has seen two renewals (docs/internals/outage-design.md). The scenes measure the usual failover, so they wait for that.
 await_end_of_doubts() {
   local host
   for host in kvm1 kvm2; do
