@@ -216,7 +216,11 @@ public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
         .fault("%s: %s failed: %s".formatted(store.path(), failed.operation(), cause(failed)));
   }
 
-  /** The sentence of an {@link ErrorCode} will not do, since it also covers faults of requests. */
+  /**
+   * Says in words why a read or write has failed. {@link ErrorCode#sentence} would mislead here,
+   * because sanlock gives some error numbers a second meaning: ENOSPC also stands for a lockspace
+   * that is not joined.
+   */
   private static String cause(Outcome.Failed failed) {
     if (failed.errno() == Reason.CUT_OFF_ERRNO) {
       return Reason.CUT_OFF;

@@ -125,7 +125,10 @@ public record HostStanding(
         .with(Field.REMEDY, then);
   }
 
-  /** The problem in the moment between the loss of the leases and the record of that loss. */
+  /**
+   * Returns the problem of a lockspace whose leases are lost, while the daemon has no {@link
+   * LossReport} of that loss yet.
+   */
   private Problem justLost() {
     Problem lost = ProblemKind.LEASE_LOST.problem();
     String cause = "the lease of this host is no longer valid";

@@ -35,7 +35,7 @@ class FencedTest {
       other.pollUntil(text -> text.contains("exclusive"), "status", "--all", "--lease-dir", dir);
 
       Cli early = other.start("fenced", "kvm7", "--yes", "--lease-dir", dir).expect(75);
-      assertThat(early.err()).contains("host kvm7 (host id 7) is alive");
+      assertThat(early.err()).contains("host kvm7 (host id 7) is alive", "Nothing was changed");
       other.run("--disk", disk.toString(), "--", "true").expect(75);
 
       daemon.signal("STOP");

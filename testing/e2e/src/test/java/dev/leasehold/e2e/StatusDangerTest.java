@@ -56,8 +56,10 @@ class StatusDangerTest {
       Process guest = host.stubborn();
       assertThat(host.start("web1", guest, box.disk("a.img"))).isEmpty();
       cutOff(box.lockspace());
-      // For a moment before that, the line says that the guest is being stopped.
-      assertThat(status(box, "guest web1 STILL RUNS")).startsWith("LEASES LOST since ");
+      // Until the daemon has recorded the loss, status says "is being stopped" instead.
+      assertThat(status(box, "guest web1 STILL RUNS"))
+          .startsWith("LEASES LOST since ")
+          .endsWith("; guest web1 STILL RUNS; do not start it on another host before it has ended");
       assertThat(pollFor(box, "web1 STILL RUNS", "status", "--monitor").expect(2).out())
           .hasLineCount(1);
       pollFor(box, "web1 STILL RUNS", "why", "web1").expect(1);

@@ -81,7 +81,7 @@ class SameDataLabTest {
     lab.destroy("b", "saved");
     assertThat(lab.start("a", "saved").failed().output())
         .contains(saved + "was in use by guest saved ", "that memory state is stale");
-    // With this option a helper process reads the memory, so the refusal comes only after that.
+    // With --bypass-cache the daemon sees the saved memory only when the CPUs are to start.
     assertThat(lab.virsh("a", "start", "--bypass-cache", "saved").failed().output())
         .contains(saved, "virsh start --force-boot saved");
     lab.virsh("a", "start", "--force-boot", "saved").succeeded();
