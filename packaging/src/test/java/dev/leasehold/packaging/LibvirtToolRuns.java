@@ -162,6 +162,63 @@ class LibvirtToolRuns {
   }
 
   @Test
+  void onlyDeliberateToolsGetTheImageOfAGuestThatIsShutOff() throws Exception {
+    PatternGuest guest = runningOnKvm1("resting");
+    kvm2.ok("virsh undefine resting");
+    kvm1.ok("virsh destroy resting");
+    String disk = "--disk bus=virtio,path=" + guest.image();
+
+    assertThat(guest.refused(kvm2, VIRT_INSTALL + "--name careless " + disk))
+        .contains("belongs to guest resting of host kvm1");
+    kvm2.ok(
+        GUESTFISH
+            + "--rw --format=qcow2 -a %s run : pwrite-device /dev/sda hi 4096"
+                .formatted(guest.image()));
+    kvm1.ok(VIRT_INSTALL + "--check path_in_use=off --name rescue " + disk);
+    kvm1.ok("virsh destroy rescue && virsh start resting");
+    guest.write(kvm1);
+
+    kvm1.ok("virsh destroy resting && virsh undefine resting && virsh undefine rescue");
+    kvm2.ok(VIRT_INSTALL + "--name resting " + disk);
+    guest.destroyAndCheckImage(kvm2);
+  }
+
+  /** Each host has its own copy of the template, which no definition names at first. */
+  @Test
+  void aTemplateOnTheHostsOwnDiskMustBeNamedOnce() throws Exception {
+    String template = "/var/lib/libvirt/images/template.qcow2";
+    PatternGuest guest = new PatternGuest("thin", HostPair.IMAGES + "/thin.qcow2");
+    kvm1.ok("qemu-img create -f qcow2 %s 40G".formatted(template));
+    kvm1.ok("qemu-img create -f qcow2 -F qcow2 -b %s %s".formatted(template, guest.image()));
+    guest.define(kvm1, "");
+    assertThat(guest.refused(kvm1, "virsh start thin")).contains("depends on " + template);
+    assertThat(kvm1.ok("stat -c %U " + template).strip()).isEqualTo("root");
+
+    guest.define(
+        kvm1,
+        "<backingStore type='file'><format type='qcow2'/><source file='%s'/></backingStore>"
+            .formatted(template));
+    kvm1.ok("virsh start thin && virsh destroy thin");
+    guest.define(kvm1, "");
+    kvm1.ok(GUESTFISH + "--ro -d thin run");
+    kvm1.ok("virsh start thin");
+  }
+
+  @Test
+  void aGuestMayBeRebasedOnAnotherTemplateOfTheShare() throws Exception {
+    PatternGuest guest = runningOnKvm1("rebased");
+    String template = "/mnt/share/templates/empty.qcow2";
+    kvm1.ok("virsh destroy rebased && mkdir /mnt/share/templates");
+    kvm1.ok("qemu-img create -f qcow2 %s 40G".formatted(template));
+    kvm1.ok("qemu-img rebase -u -F qcow2 -b %s %s".formatted(template, guest.image()));
+
+    kvm1.ok("virsh start rebased");
+    kvm1.ok(guest.migrationTo("kvm2"));
+
+    guest.destroyAndCheckImage(kvm2);
+  }
+
+  @Test
   void virtCloneCopiesAGuestThatIsShutOff() throws Exception {
     PatternGuest guest = runningOnKvm1("original");
     kvm1.ok("virsh destroy original");

@@ -23,9 +23,11 @@ import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.host.DefinitionFiles;
+import dev.leasehold.ha.host.DiskAliases;
 import dev.leasehold.ha.host.DiskIdentities;
 import dev.leasehold.ha.host.DiskSuccession;
 import dev.leasehold.ha.host.GuestFiles;
+import dev.leasehold.ha.record.DiskOwnership;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.libvirt.GuestDisks;
@@ -245,10 +247,51 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
    * @throws Failure if the storage does not answer
    */
   Optional<GuestRecord> lastRun(View view) throws Failure {
-    AtomicReference<Optional<GuestRecord>> record = new AtomicReference<>(Optional.empty());
+    return readRecords(view, store -> readRecord(store, view));
+  }
+
+  /** A verdict if a disk of the guest belongs to a guest that this host does not define. */
+  Optional<WhyAnswer> foreignDisk(Optional<GuestRecord> lastRun, View view) throws Failure {
+    Optional<Domain> defined = isPath() ? Optional.empty() : GuestFiles.definitionOf(operand);
+    if (defined.isEmpty()) {
+      return Optional.empty();
+    }
+    DiskOwnership rule = new DiskOwnership(defined.get().uuid(), operand, lastRun);
+    List<String> disks =
+        GuestDisks.exclusive(defined.get()).stream().filter(it -> !rule.hasRunWith(it)).toList();
+    if (disks.isEmpty()) {
+      return Optional.empty();
+    }
+    return readRecords(view, store -> ownerAmong(store.records(), rule, disks))
+        .map(refusal -> WhyAnswer.critical(Printable.line(refusal), ""));
+  }
+
+  private Optional<String> ownerAmong(
+      List<GuestRecord> records, DiskOwnership rule, List<String> disks) {
+    DiskAliases aliases = new DiskAliases(Path.of(directory.path()));
+    return disks.stream()
+        .flatMap(
+            disk ->
+                aliases.usersOf(disk, records).stream()
+                    .filter(it -> rule.isRival(it) && !GuestFiles.isDefined(it.uuid()))
+                    .map(owner -> rule.refusal(owner, disk)))
+        .findFirst();
+  }
+
+  private interface RecordQuery<T> {
+    Optional<T> ask(GuestStore store) throws IOException;
+  }
+
+  private <T> Optional<T> readRecords(View view, RecordQuery<T> query) throws Failure {
+    AtomicReference<Optional<T>> answer = new AtomicReference<>(Optional.empty());
     if (!isPath() && !directory.isDefault()) {
       try {
-        view.read(() -> record.set(readRecord(view)));
+        view.read(
+            () ->
+                answer.set(
+                    query.ask(
+                        GuestStore.of(
+                            HostPorts.system(), StateDirectory.path(), view.directory().path()))));
       } catch (IOException e) {
         if (Reason.isNoAnswer(e)) {
           String message =
@@ -259,14 +302,12 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         // This user or this host has no key, so no record can be compared.
       }
     }
-    return Objects.requireNonNull(record.get());
+    return Objects.requireNonNull(answer.get());
   }
 
-  private Optional<GuestRecord> readRecord(View view) throws IOException {
+  private Optional<GuestRecord> readRecord(GuestStore store, View view) throws IOException {
     Optional<UUID> uuid =
         GuestFiles.uuidOf(operand).or(() -> reported(view).flatMap(Report.Guest::uuid));
-    GuestStore store =
-        GuestStore.of(HostPorts.system(), StateDirectory.path(), view.directory().path());
     return uuid.isPresent()
         ? store.record(uuid.get())
         : GuestRecord.called(operand, store.records()).stream().findFirst();

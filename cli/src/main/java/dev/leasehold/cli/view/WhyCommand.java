@@ -322,14 +322,20 @@ public final class WhyCommand extends Subcommand {
             .findFirst();
     boolean isIdleGuest = isGuest && running.isEmpty();
     Optional<GuestRecord> lastRun = isIdleGuest ? subject.lastRun(view) : Optional.empty();
-    Optional<WhyAnswer> newer =
+    Optional<WhyAnswer> refusal =
         isIdleGuest ? subject.outdated(lastRun, leases, now) : Optional.empty();
+    // A guest that holds one of the leases is named below, together with its process.
+    if (isIdleGuest
+        && refusal.isEmpty()
+        && leases.stream().allMatch(it -> view.holders(it).isEmpty())) {
+      refusal = subject.foreignDisk(lastRun, view);
+    }
     // If the guest runs, or its recorded state explains why it is down, then its leftover leases on
     // a host that is gone are no reason to advise a start.
     boolean isExplained = running.isPresent() || down.isPresent();
     Optional<WhyAnswer> bound =
         view.clusterReport().flatMap(it -> subject.boundElsewhere(lastRun, it.host().name()));
-    boolean mayStart = isGuest && !isExplained && newer.isEmpty() && bound.isEmpty();
+    boolean mayStart = isGuest && !isExplained && refusal.isEmpty() && bound.isEmpty();
     String start = mayStart ? start(subject, view) : "";
     WhyAnswer here = here(subject, view);
     List<WhyAnswer> reasons = new ArrayList<>();
@@ -383,7 +389,7 @@ public final class WhyCommand extends Subcommand {
     bound
         .filter(_ -> down.isEmpty() || !view.recordedGuests().hasHa(subject.operand()))
         .ifPresent(reasons::addFirst);
-    newer.ifPresent(reasons::addFirst);
+    refusal.ifPresent(reasons::addFirst);
     Optional<WhyAnswer> stopped = stopped(subject, view, leases, now);
     String lastHost = Subject.lastHost(lastRun, now);
     if (!reasons.isEmpty()) {

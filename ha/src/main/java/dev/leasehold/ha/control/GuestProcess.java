@@ -150,16 +150,31 @@ public interface GuestProcess {
   // ---- for its start ----
 
   /**
-   * Returns the symbolic links in the paths of a new process.
+   * Returns the symbolic links in the paths of a new process, for its record.
    *
-   * @param isUnattended whether no person has typed this start
    * @param last the record of the guest's last run
-   * @throws LeaseFailure if an unattended start would follow a link that may have been planted
+   * @throws LeaseFailure if the process would follow a link that may have been planted
    */
-  List<PathLinks> links(boolean isUnattended, Optional<GuestRecord> last) throws LeaseFailure;
+  List<PathLinks> links(Optional<GuestRecord> last) throws LeaseFailure;
 
-  /** Says why a start that no person has asked for must not open the guest's backing files. */
-  Optional<String> unknownBackingFile(GuestArchive recorded) throws IOException;
+  /**
+   * Says why a new process must not open its images, if a header on shared storage names a file of
+   * this host that is in neither the persistent definition nor an earlier run.
+   *
+   * @param earlierRuns definitions that the guest has run with, as XML
+   * @param records the records of all guests
+   */
+  Optional<String> foreignFile(List<byte[]> earlierRuns, List<GuestRecord> records)
+      throws IOException;
+
+  /** Whether the guest is the appliance of a libguestfs program, such as guestfish. */
+  boolean isAppliance();
+
+  /**
+   * Returns those records that name an image of this host as a disk or a backing file. A file that
+   * only has the same path on another host's own disk is not that image.
+   */
+  List<GuestRecord> usersOf(String image, List<GuestRecord> records);
 
   /**
    * Says why the process must not start, if it names older images than the recorded run had, or if

@@ -21,8 +21,8 @@ import java.util.function.Consumer;
 public interface GuestStarts {
   /** The end of a message about a guest whose backing files are in doubt. */
   String BEWARE_OF_HEADERS =
-      "; any other start gives the guest each file that \"qemu-img info -U --backing-chain IMAGE\""
-          + " names, so start it only if those are its own";
+      "; a header may be forged, so check that each file which \"qemu-img info -U --backing-chain"
+          + " IMAGE\" names is the guest's own before you start it";
 
   /** Whether a call would be answered now. libvirt's socket starts a daemon that is dormant. */
   boolean canCallLibvirt();

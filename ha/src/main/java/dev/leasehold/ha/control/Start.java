@@ -240,7 +240,6 @@ final class Start extends Operation {
           "it has no persistent definition there; name another host, or define it: leasehold guests %s --xml | virsh define /dev/stdin"
               .formatted(ShellWord.of(name())));
     }
-    gate.setStartRequested(true);
     try {
       for (String lacking : ports.starts().autostart(uuid, defined.get().name())) {
         job.add(Code.NOTICE.of("guest %s: %s".formatted(name(), lacking)));
@@ -248,8 +247,6 @@ final class Start extends Operation {
       return Optional.empty();
     } catch (IOException e) {
       return Optional.of(gate.takeRefusal().orElse(Starter.messageOf(e)));
-    } finally {
-      gate.setStartRequested(false);
     }
   }
 

@@ -10,7 +10,6 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.PathLinks;
-import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.leases.Guest;
@@ -18,8 +17,10 @@ import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
@@ -47,8 +48,8 @@ public final class StartGate {
   private final GuestLedger ledger;
   private final RunRecorder runs;
   private final ClusterReader cluster;
+  private final DiskOwners owners;
   private final AtomicReference<Optional<String>> refusal = new AtomicReference<>(Optional.empty());
-  private volatile boolean isStartRequested;
 
   StartGate(
       Ports ports,
@@ -61,6 +62,7 @@ public final class StartGate {
     this.ledger = ledger;
     this.runs = runs;
     this.cluster = cluster;
+    this.owners = new DiskOwners(ports, cluster);
   }
 
   // ---- a new process ----
@@ -86,15 +88,11 @@ public final class StartGate {
   }
 
   /**
-   * Sets whether the guest is being started for a {@link Request}. Nobody sees the errors or the
-   * images of such a start, so its images are checked as in a failover.
+   * Whether the files of a new process are checked. A host that keeps records checks each process.
+   * Any other host is a lock manager only, and checks just the starts that it makes by itself.
    */
-  void setStartRequested(boolean isRequested) {
-    isStartRequested = isRequested;
-  }
-
-  private boolean checksImages() {
-    return isStartRequested || isUnattended();
+  private boolean checksFiles() {
+    return ports.settings().restarts().isOn() || isUnattended();
   }
 
   /** Whether no person has asked for this start. */
@@ -148,11 +146,11 @@ public final class StartGate {
   }
 
   /**
-   * Refuses an unattended start whose status file cannot be read. Whoever can write an image can
-   * make that file invalid XML, by the name of a backing file. Does not block.
+   * Refuses a process whose status file cannot be read. Whoever can write an image can make that
+   * file invalid XML, by the name of a backing file. Does not block.
    */
   public void startsUnchecked(Guest guest) throws LeaseFailure {
-    if (checksImages()) {
+    if (checksFiles()) {
       throw noted(
           LeaseFailure.unavailable(
               "libvirt's status file of guest %s cannot be read, so its images cannot be checked%s"
@@ -176,8 +174,8 @@ public final class StartGate {
   // ---- before it has leases ----
 
   /**
-   * Refuses a boot or a restore by a definition that is older than the guest's record, and an
-   * unattended one whose images may be forged.
+   * Refuses a boot or a restore that would open a file of this host or the disk of another guest,
+   * and one by a definition that is older than the guest's record.
    */
   public void starts(Guest guest, GuestProcess process) throws LeaseFailure {
     try {
@@ -189,9 +187,7 @@ public final class StartGate {
 
   private void checkStart(Guest guest, GuestProcess process) throws LeaseFailure {
     if (!ports.settings().restarts().isOn()) {
-      if (isUnattended()) {
-        List<PathLinks> _ = checkImages(guest, process, Optional.empty());
-      }
+      List<PathLinks> _ = checkFiles(guest, process, Optional.empty());
       return;
     }
     Optional<GuestRecord> last;
@@ -208,11 +204,29 @@ public final class StartGate {
           "the last definition of guest %s cannot be read in %s: %s; check the storage"
               .formatted(guest.name(), ports.settings().store(), Reason.of(e)));
     }
-    runs.markStartChecked(guest.pid(), checkImages(guest, process, last));
+    runs.markStartChecked(guest.pid(), checkFiles(guest, process, last));
+    owners.checkStart(process, last);
     if (last.isPresent() && !isCopy) {
       refuseFor(process.olderDisks(StopRecorder.afterPivot(last.get(), runs, ports)));
       refuseFor(olderHardware(last.get(), guest, process));
     }
+  }
+
+  /**
+   * Refuses the destination of a migration, or the process of a revert to a snapshot, that would
+   * open a file of this host.
+   */
+  public void continues(Guest guest, GuestProcess process) throws LeaseFailure {
+    Optional<GuestRecord> last = ledger.record();
+    // A revert keeps the leases of its guest, so it need not wait for a store that is away.
+    if (ports.settings().restarts().isOn() && !ports.cluster().isUnavailable()) {
+      try {
+        last = ledger.read();
+      } catch (IOException e) {
+        // An older record, or none, only allows fewer files.
+      }
+    }
+    List<PathLinks> _ = checkFiles(guest, process, last.filter(GuestRecord::hasRun));
   }
 
   private static void refuseFor(Optional<String> obstacle) throws LeaseFailure {
@@ -255,28 +269,38 @@ public final class StartGate {
   }
 
   /**
-   * Refuses an unattended start through a planted link or a forged header, and returns the links of
-   * any other start.
+   * Refuses a process that would get a file of this host through a planted link or a forged header.
+   * libvirt has not given any file to QEMU's user yet.
+   *
+   * @return the symbolic links in the paths of the process
    */
-  private List<PathLinks> checkImages(Guest guest, GuestProcess process, Optional<GuestRecord> last)
+  private List<PathLinks> checkFiles(Guest guest, GuestProcess process, Optional<GuestRecord> last)
       throws LeaseFailure {
-    // The start after an outage prescribes the backing files, so libvirt has read no header.
-    if (checksImages() && controller.inProgress() != Action.START_AFTER_OUTAGE) {
-      requireKnownBackingFiles(guest, process, last.isPresent());
+    if (!checksFiles()) {
+      return List.of();
     }
-    return process.links(checksImages(), ledger.note().restart().or(() -> last));
-  }
-
-  private void requireKnownBackingFiles(Guest guest, GuestProcess process, boolean hasRecord)
-      throws LeaseFailure {
     try {
-      boolean isReadable = hasRecord && !ports.cluster().isUnavailable();
-      refuseFor(process.unknownBackingFile(isReadable ? ledger.archive() : GuestArchive.EMPTY));
+      refuseFor(process.foreignFile(earlierRuns(last), withOtherGuests(last, guest)));
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
-          "the backing files of guest %s cannot be checked: %s%s"
-              .formatted(guest.name(), Reason.of(e), GuestStarts.BEWARE_OF_HEADERS));
+          "the backing files of guest %s cannot be checked: %s"
+              .formatted(guest.name(), Reason.of(e)));
     }
+    return process.links(ledger.note().restart().or(() -> last));
+  }
+
+  /** Returns the definitions with which the guest is known to have run, as XML. */
+  private List<byte[]> earlierRuns(Optional<GuestRecord> last) {
+    List<byte[]> known = new ArrayList<>();
+    ledger.note().outage().ifPresent(it -> known.add(it.images().getBytes(StandardCharsets.UTF_8)));
+    if (last.isPresent() && !ports.cluster().isUnavailable()) {
+      try {
+        ledger.archive().xml(GuestArchive.RUNNING).ifPresent(known::add);
+      } catch (IOException e) {
+        // Without the archive the guest may only have fewer files.
+      }
+    }
+    return known;
   }
 
   /**
@@ -421,12 +445,19 @@ public final class StartGate {
 
   // ---- before its CPUs run, and at each new disk ----
 
-  /** Writes a new exclusive disk into the guest's record, or refuses the disk. */
+  /**
+   * Writes a new exclusive disk into the guest's record. Refuses the disk if that fails, or if the
+   * disk belongs to another guest.
+   */
   public void onAcquired(Guest guest, String disk) throws LeaseFailure {
     if (ledger.note().restart().isPresent()
         && ports.processes().find(guest).filter(GuestProcess::migrates).isEmpty()) {
       requireNextVersions(guest);
       requireStillLost(guest);
+    }
+    Optional<GuestProcess> process = ports.processes().find(guest);
+    if (process.isPresent() && !process.get().migrates()) {
+      owners.checkAcquired(process.get(), disk, ledger.record());
     }
     record(guest, disk);
     // A delta lease may have expired meanwhile, and another host may have read the old record.

@@ -4,12 +4,12 @@ package dev.leasehold.ha.host;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.LocalDisks;
-import dev.leasehold.cluster.naming.NetworkDisks;
+import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.Domain;
-import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainXml;
+import dev.leasehold.libvirt.domain.DomainXml.Image;
 import dev.leasehold.libvirt.domain.TrustedDefinitions.Vetted;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.Target;
@@ -24,19 +24,18 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.Set;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Decides which backing files a guest gets when Leasehold starts it by its persistent definition.
- * That definition seldom names them. libvirt then reads their names from the headers of the images,
- * and gives the files to QEMU's user. So whoever can write an image could get any file of root's.
+ * Decides which backing files and data files a guest may get. A definition seldom names them.
+ * libvirt then reads their names from the headers of the images, and gives the files to QEMU's
+ * user. So whoever can write an image on shared storage could get any file of root's.
  *
  * <p>The methods block for as long as the storage of the images does.
  */
@@ -90,7 +89,7 @@ public final class BackingFiles {
   public static Vetted asInLastRun(DomainXml persistent, Optional<DomainXml> ran) {
     Path guests = ConfigFiles.RUNNING_GUESTS;
     DomainXml wanted = ran.map(it -> persistent.withChainsOf(it, guests)).orElse(persistent);
-    return new Vetted(wanted, wanted.openChain(guests).or(() -> hiddenDataFile(wanted, _ -> true)));
+    return new Vetted(wanted, wanted.openChain(guests).or(() -> hiddenDataFile(wanted)));
   }
 
   /**
@@ -108,91 +107,138 @@ public final class BackingFiles {
   }
 
   /**
-   * Says why a start at boot must not continue, if a header names a file of this host that the
-   * guest has never had. Such a start is checked, and gets no chain prescribed, because an
-   * administrator may have rebased an image while the guest was shut off. A disk that no record
-   * knows may depend on any file that the writer of a share has anyway.
+   * Says why a new process must not open its images, if a header that somebody else can write names
+   * a file of this host. Such a header may name any file that its writer has anyway, because an
+   * administrator may have rebased an image while the guest was shut off.
    *
    * @param starting the definition that libvirt is starting, with the chains that it has found
-   * @param recorded the definition in the guest's record
+   * @param trusted the guest's persistent definition, and the definitions that it has run with
+   * @param records the records of all guests
    * @param isDoubted says of an image whether its header may be forged
    */
-  public static Optional<String> refusal(
+  static Optional<String> refusal(
       DomainXml starting,
-      Optional<DomainXml> persistent,
-      Optional<DomainXml> recorded,
+      List<DomainXml> trusted,
+      List<GuestRecord> records,
       Predicate<String> isDoubted) {
-    List<DomainXml> trusted = Stream.concat(persistent.stream(), recorded.stream()).toList();
-    List<DomainDisk> doubted =
-        disksOf(starting)
-            .filter(
-                it -> isDoubted.test(it.path()) || it.backingImages().stream().anyMatch(isDoubted))
-            .toList();
-    if (doubted.isEmpty()) {
-      return Optional.empty();
-    }
-    Set<String> known =
+    List<Image> known =
         trusted.stream()
-            .flatMap(BackingFiles::disksOf)
-            .flatMap(disk -> Stream.concat(Stream.of(disk.path()), disk.backingImages().stream()))
-            .collect(Collectors.toSet());
-    Set<String> indirect = starting.indirectBackingImages(ConfigFiles.RUNNING_GUESTS);
-    trusted.forEach(it -> indirect.removeAll(it.indirectBackingImages(ConfigFiles.RUNNING_GUESTS)));
-    Set<String> recordedDisks =
-        recorded.stream()
-            .flatMap(BackingFiles::disksOf)
-            .map(DomainDisk::path)
-            .collect(Collectors.toSet());
-    Stream<String> ofHost =
-        doubted.stream()
-            .flatMap(
-                disk ->
-                    disk.backingImages().stream()
-                        .filter(it -> !NetworkDisks.is(it) && !known.contains(it))
-                        .filter(
-                            it ->
-                                recordedDisks.contains(disk.path())
-                                    || !imagesAbove(it, disk)
-                                        .filter(isDoubted)
-                                        .allMatch(above -> isWithinReach(it, above))));
-    return Stream.concat(ofHost, indirect.stream())
-        .findFirst()
-        .map(
-            "an image of the guest now depends on %s, which the guest has not had before"
-                ::formatted)
-        .or(() -> hiddenDataFile(starting, isDoubted))
-        .map(
-            why ->
-                why
-                    + "; do not start the guest, because it would get that file. If you have made"
-                    + " this change yourself, name the file in the disk's <backingStore> or"
-                    + " <dataStore> with \"virsh edit\"; else find out who has changed the image");
+            .flatMap(it -> it.chains(ConfigFiles.RUNNING_GUESTS).stream())
+            .flatMap(List::stream)
+            .flatMap(image -> Stream.concat(Stream.of(image), image.dataFile().stream()))
+            .toList();
+    return starting.chains(ConfigFiles.RUNNING_GUESTS).stream()
+        .flatMap(chain -> refusal(chain, known, records, isDoubted).stream())
+        .findFirst();
+  }
+
+  private static Optional<String> refusal(
+      List<Image> chain,
+      List<Image> known,
+      List<GuestRecord> records,
+      Predicate<String> isDoubted) {
+    // Doubt is passed down the chain. A forged header can name a local raw disk of the guest as a
+    // qcow2 image, and the guest itself has then written the next header.
+    List<String> doubted = new ArrayList<>();
+    for (Image image : chain) {
+      if (!isAllowed(image, doubted, known, records)) {
+        return Optional.of(foreignFile(doubted.getLast(), image, "<backingStore>"));
+      }
+      if (isDoubted.test(image.name())) {
+        doubted.add(image.name());
+      }
+      Optional<Image> data = image.dataFile();
+      if (data.isPresent() && !isAllowed(data.get(), doubted, known, records)) {
+        return Optional.of(foreignFile(doubted.getLast(), data.get(), "<dataStore>"));
+      }
+      Optional<String> hidden =
+          doubted.isEmpty() ? Optional.empty() : hiddenDataFile(image, doubted.getLast());
+      if (hidden.isPresent()) {
+        return hidden;
+      }
+    }
+    return Optional.empty();
+  }
+
+  /**
+   * Whether some images may depend on a file.
+   *
+   * @param doubted the images above that file whose headers may be forged
+   */
+  private static boolean isAllowed(
+      Image file, List<String> doubted, List<Image> known, List<GuestRecord> records) {
+    if (doubted.isEmpty() || known.stream().anyMatch(it -> vouchesFor(it, file))) {
+      return true;
+    }
+    if (file.isIndirect()) {
+      return false;
+    }
+    // guestfish and a rescue guest open the disk of another guest, with that guest's backing files.
+    List<GuestRecord> users =
+        records.stream().filter(it -> !Collections.disjoint(it.guest().disks(), doubted)).toList();
+    if (users.stream().anyMatch(it -> it.guest().backingImages().contains(file.name()))) {
+      return true;
+    }
+    // A guest that has escaped from QEMU can write its own header, but not its neighbours' disks.
+    boolean readsNeighbour =
+        users.stream().anyMatch(it -> it.hasRun() && it.isListed())
+            && records.stream()
+                .filter(it -> it.isListed() && !users.contains(it))
+                .flatMap(it -> it.guest().disks().stream())
+                .anyMatch(disk -> DiskAliases.isSameFile(disk, file.name()));
+    return !readsNeighbour && doubted.stream().allMatch(it -> isWithinReach(file.name(), it));
+  }
+
+  private static boolean vouchesFor(Image known, Image file) {
+    return known.name().equals(file.name())
+        && (!file.isIndirect() || known.format().equals(file.format()));
+  }
+
+  private static String foreignFile(String image, Image file, String element) {
+    return ("the image %s depends on %s, which neither the guest's definition nor its record names."
+            + " Whoever writes the shared storage could get that file by forging the image's"
+            + " header. If the file is right, name it in the disk's %s with \"virsh edit\"; else"
+            + " find out who has changed the image")
+        .formatted(
+            image,
+            file.isIndirect() ? "%s (%s)".formatted(file.name(), file.format()) : file.name(),
+            element);
+  }
+
+  /** Like {@link #hiddenDataFile(Image, String)}, for each image of a definition. */
+  static Optional<String> hiddenDataFile(DomainXml definition) {
+    return definition.chains(ConfigFiles.RUNNING_GUESTS).stream()
+        .flatMap(List::stream)
+        .flatMap(image -> hiddenDataFile(image, image.name()).stream())
+        .findFirst();
   }
 
   /**
    * Names an image whose header has an external data file that the definition lacks, as every
    * definition does before libvirt 10.10. QEMU itself opens that file, which may be a local disk or
    * the UEFI variables of another guest. The writer of the header gains nothing by a file on shared
-   * storage, or by one beside the image.
+   * storage, or by one beside the image that he can write.
+   *
+   * @param writable that image: this image itself, or the nearest one above it
    */
-  static Optional<String> hiddenDataFile(DomainXml definition, Predicate<String> isDoubted) {
-    return definition.qcow2WithoutDataFile(ConfigFiles.RUNNING_GUESTS).stream()
-        .filter(isDoubted)
-        .flatMap(image -> dataFileRefusal(image).stream())
-        .findFirst();
+  private static Optional<String> hiddenDataFile(Image image, String writable) {
+    return image.format().equals("qcow2") && !image.isIndirect() && image.dataFile().isEmpty()
+        ? dataFileRefusal(image.name(), writable)
+        : Optional.empty();
   }
 
-  private static Optional<String> dataFileRefusal(String image) {
+  private static Optional<String> dataFileRefusal(String image, String writable) {
     try {
       ByteBuffer header = headerOf(image);
       boolean hasDataFile =
           header.limit() >= FEATURES + Long.BYTES
               && header.getInt(VERSION) >= 3
               && (header.getLong(FEATURES) & HAS_DATA_FILE) != 0;
-      return hasDataFile && !isPlainNeighbour(dataFileNameIn(header), image)
+      return hasDataFile && !isPlainNeighbour(dataFileNameIn(header), writable)
           ? Optional.of(
               ("the image %s keeps its data in another file, which no definition names, and which"
-                      + " lies neither beside the image nor on shared storage")
+                   + " lies neither beside the image nor on shared storage; move that file there,"
+                   + " or find out who has changed the image")
                   .formatted(image))
           : Optional.empty();
     } catch (IOException e) {
@@ -298,17 +344,6 @@ public final class BackingFiles {
     }
   }
 
-  private static Stream<String> imagesAbove(String image, DomainDisk disk) {
-    return Stream.concat(
-        Stream.of(disk.path()),
-        disk.backingImages().subList(0, disk.backingImages().lastIndexOf(image)).stream());
-  }
-
-  private static Stream<DomainDisk> disksOf(DomainXml definition) {
-    return definition.interpret(ConfigFiles.RUNNING_GUESTS).stream()
-        .flatMap(it -> it.disks().stream());
-  }
-
   /**
    * Whether a backing file lies beside its disk or on shared storage, judged by the text of the
    * paths. libvirt drops control characters from a path when it writes a status file, so with ".."
@@ -322,6 +357,7 @@ public final class BackingFiles {
             && !path.endsWith("..");
     return isBesideDisk
         || SymbolicLinks.isShared(image)
-        || SymbolicLinks.isInExportsOf(image, disk, new DiskFacts());
+        || SymbolicLinks.isInExportsOf(image, disk, new DiskFacts())
+        || SymbolicLinks.isOnStorageMountOf(image, disk, new DiskFacts());
   }
 }

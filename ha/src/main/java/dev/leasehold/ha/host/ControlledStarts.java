@@ -32,6 +32,11 @@ public record ControlledStarts(GuestScheduler scheduler, LocalGuests guests)
   }
 
   @Override
+  public void continues(Guest guest, DomainStatus status) throws LeaseFailure {
+    scheduler.gateOf(guest).continues(guest, guests.processOf(guest.name(), status));
+  }
+
+  @Override
   public void startsUnchecked(Guest guest) throws LeaseFailure {
     scheduler.gateOf(guest).startsUnchecked(guest);
   }

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.host;
 
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.linux.Mounts;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -15,13 +17,13 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Finds a definition that reaches a disk of a running guest by another path, as through a symbolic
- * link or a second mount. A lease belongs to a path, so the leases would let both run. The methods
- * block for as long as the storage of the definition's disks does.
+ * Finds the recorded guests that use a disk, also by another path, as through a symbolic link or a
+ * second mount. A lease belongs to a path, so the leases would let two such guests run. The methods
+ * block for as long as the storage of the disks does.
  *
  * @param leases the lease store
  */
-record DiskAliases(Path leases) {
+public record DiskAliases(Path leases) {
 
   /**
    * Says why a definition must not be started while the runs of some records may last.
@@ -54,6 +56,37 @@ record DiskAliases(Path leases) {
       }
     }
     return Optional.empty();
+  }
+
+  /** See {@link dev.leasehold.ha.control.GuestProcess#usersOf}. */
+  public List<GuestRecord> usersOf(String image, List<GuestRecord> records) {
+    Optional<DiskIdentity> here =
+        NetworkDisks.is(image) ? Optional.empty() : new DiskIdentities(leases).find(image);
+    return records.stream()
+        .filter(
+            record ->
+                record.guest().images().stream()
+                    .anyMatch(
+                        path ->
+                            path.equals(image)
+                                ? isSameStorage(record, image, here)
+                                : hasIdentity(record, path, here) && isSameFile(path, image)))
+        .toList();
+  }
+
+  /**
+   * Whether a path leads to the same storage here as on the host of a record. The inode does not
+   * count, because the recorded guest would start on whichever file has that path.
+   */
+  private static boolean isSameStorage(
+      GuestRecord record, String path, Optional<DiskIdentity> here) {
+    Optional<DiskIdentity> had =
+        record.guest().identities().stream().filter(it -> it.path().equals(path)).findFirst();
+    if (had.isEmpty() || here.isEmpty()) {
+      return Sharing.ofDisk(path, Mounts.own()) == Sharing.SHARED;
+    }
+    return had.get().isOnSameStorage(here.get())
+        || had.get().isSame(here.get(), /* isSameHost= */ false);
   }
 
   private static String message(

@@ -8,6 +8,7 @@ import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.ha.control.GuestProcess;
 import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.ha.record.UnfitReason;
 import dev.leasehold.libvirt.GuestDisks;
@@ -31,6 +32,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -359,21 +361,35 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
     return clause.substring(0, Math.min(clause.length(), 500)).replaceAll("\\p{Cc}", "?");
   }
 
-  /**
-   * See {@link BackingFiles#refusal}. Without a record nobody knows which backing files a guest has
-   * had, so the headers on this host's own disks are believed, as libvirt's autostart believes
-   * them.
-   *
-   * @param recorded the archive in the guest's sealed record; empty if it has none
-   */
-  public Optional<String> unknownBackingFile(GuestArchive recorded, Path leases)
+  /** See {@link GuestProcess#foreignFile}. */
+  Optional<String> foreignFile(
+      List<byte[]> earlierRuns, List<GuestRecord> records, LeaseholdConfig config)
       throws IOException {
-    Optional<byte[]> lastRun = recorded.xml(GuestArchive.RUNNING);
+    List<DomainXml> trusted = new ArrayList<>();
+    persistent().flatMap(it -> it.xml).ifPresent(trusted::add);
+    earlierRuns.forEach(xml -> DomainXml.parse(xml).ifPresent(trusted::add));
+    SymbolicLinks links = new SymbolicLinks(Path.of(config.diskLeaseDir()));
     return BackingFiles.refusal(
         runningXml(),
-        persistent().flatMap(it -> it.xml),
-        lastRun.flatMap(DomainXml::parse),
-        image -> lastRun.isPresent() || !new SymbolicLinks(leases).isOnOwnDisk(image));
+        trusted,
+        records,
+        image ->
+            !isOverlayOfAppliance(image)
+                && !config.localDisks().isLocal(image)
+                && !links.isOnOwnDisk(image));
+  }
+
+  /**
+   * Whether libguestfs has made an image for this guest on a disk of the host. The daemon cannot
+   * examine such an image, because systemd gives it a private /tmp.
+   */
+  private boolean isOverlayOfAppliance(String image) {
+    return isAppliance() && Domain.isReadersOverlay(image) && !SymbolicLinks.isShared(image);
+  }
+
+  /** Whether the guest is the appliance of a libguestfs program, such as guestfish. */
+  boolean isAppliance() {
+    return isHelper() && Domain.isApplianceName(name);
   }
 
   /** Fails for a status file whose examination would hold up the records of the other guests. */

@@ -278,16 +278,13 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
   }
 
   @Override
-  public List<PathLinks> links(boolean isUnattended, Optional<GuestRecord> last)
-      throws LeaseFailure {
-    List<PathLinks> found = new SymbolicLinks(leaseDirectory()).of(files.domain(), List.of());
-    if (!isUnattended) {
-      return found;
-    }
+  public List<PathLinks> links(Optional<GuestRecord> last) throws LeaseFailure {
+    SymbolicLinks finder = new SymbolicLinks(leaseDirectory());
+    List<PathLinks> found = finder.of(files.domain(), List.of());
     List<PathLinks> recorded = last.map(it -> it.guest().paths()).orElse(List.of());
     Optional<String> refusal;
     try {
-      refusal = new SymbolicLinks(leaseDirectory()).refusal(found, recorded, QemuUid.ofThisHost());
+      refusal = finder.refusalOfStart(found, recorded, QemuUid.ofThisHost());
     } catch (IOException e) {
       refusal =
           Optional.of(
@@ -299,13 +296,25 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
       throw LeaseFailure.unavailable(refusal.get());
     }
     // A recorded link may be missing on this host, and still be right on the guest's former host.
+    Stream<PathLinks> present = found.stream().filter(it -> !it.links().isEmpty());
     return SymbolicLinks.onlyKnown(
-        files.domain(), Stream.concat(recorded.stream(), found.stream()).toList());
+        files.domain(), Stream.concat(present, recorded.stream()).toList());
   }
 
   @Override
-  public Optional<String> unknownBackingFile(GuestArchive recorded) throws IOException {
-    return files.unknownBackingFile(recorded, leaseDirectory());
+  public Optional<String> foreignFile(List<byte[]> earlierRuns, List<GuestRecord> records)
+      throws IOException {
+    return files.foreignFile(earlierRuns, records, config);
+  }
+
+  @Override
+  public boolean isAppliance() {
+    return files.isAppliance();
+  }
+
+  @Override
+  public List<GuestRecord> usersOf(String image, List<GuestRecord> records) {
+    return new DiskAliases(leaseDirectory()).usersOf(image, records);
   }
 
   @Override

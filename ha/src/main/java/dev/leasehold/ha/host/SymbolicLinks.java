@@ -6,6 +6,8 @@ import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.ha.record.PathLinks;
 import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.linux.Mounts;
+import dev.leasehold.linux.Mounts.Mount;
 import dev.leasehold.linux.PathWalk;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -36,6 +38,21 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
   private static final int PATH_MAX = 4096;
 
   private static final String UNREADABLE = "a link that cannot be read";
+
+  /** The directories with the host's own files. No mount above or below them counts as a share. */
+  private static final List<Path> HOST_DIRECTORIES =
+      Stream.of(
+              "/dev",
+              "/etc",
+              "/home",
+              "/proc",
+              "/root",
+              "/run",
+              "/sys",
+              "/usr",
+              "/var/lib/libvirt/qemu")
+          .map(Path::of)
+          .toList();
 
   /** Examines the real host, whose lease directory is given. */
   SymbolicLinks(Path leases) {
@@ -74,9 +91,22 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
   }
 
   /**
-   * Says why a start that no person has typed must not open the paths of a definition. A recorded
-   * path must have no links, or exactly the recorded ones, apart from links of root's within an
-   * export. Any other path may have links that give their maker nothing of this host.
+   * Says why a new process must not open its paths, whoever has started it. A path may have the
+   * recorded links, or links that give their maker nothing of this host.
+   */
+  Optional<String> refusalOfStart(
+      List<PathLinks> found, List<PathLinks> recorded, OptionalInt qemu) {
+    List<PathLinks> harmful =
+        found.stream()
+            .filter(it -> !it.links().isEmpty() && !isAllowed(it, Optional.empty(), qemu))
+            .toList();
+    return refusal(harmful, recorded, qemu);
+  }
+
+  /**
+   * Says why a guest must not be started as it ran, as in a failover. A recorded path must have no
+   * links, or exactly the recorded ones, apart from links of root's within an export. Any other
+   * path may have links that give their maker nothing of this host.
    */
   Optional<String> refusal(Domain domain, List<PathLinks> recorded) throws IOException {
     return refusal(of(domain, List.of()), recorded, QemuUid.ofThisHost());
@@ -89,13 +119,16 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
         .findFirst()
         .map(
             now ->
-                "%s leads through a link that the guest is not known to have been started with (%s); unless you have made that link yourself, do not start the guest, because it would get the file behind the link; put the original file back, and find out who has made the link"
+                ("%s leads through a link that the guest is not known to have been started with"
+                        + " (%s), and the guest would get the file behind it. If you have made that"
+                        + " link, put the real path into the guest's definition; else put the"
+                        + " original file back, and find out who has made the link")
                     .formatted(now.path(), String.join(", ", now.links())));
   }
 
   /**
    * Whether a path may have links that its record lacks. A record may lack root's links in this
-   * host's exports, and only a start by hand adds a link to a record.
+   * host's exports.
    */
   private boolean isAllowed(PathLinks now, Optional<PathLinks> recorded, OptionalInt qemu) {
     BiPredicate<Path, Integer> needsNoRecord =
@@ -131,6 +164,9 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
 
   /** Whether every writer of shared storage who reaches a directory also reaches a file. */
   private boolean mayLead(Path directory, Path file) throws IOException {
+    if (isOnStorageMountOf(file.toString(), directory.toString(), facts)) {
+      return true;
+    }
     Sharing sharing = Sharing.ofFile(directory.toString());
     if (sharing != Sharing.LOCAL) {
       return sharing == Sharing.SHARED && isSameFileSystem(directory, file);
@@ -181,6 +217,27 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
     Set<Path> exports = LocalDisks.exportsOf(pathOf(image), facts);
     Predicate<Path> isInAll = place -> LocalDisks.exportsOf(place, facts).containsAll(exports);
     return !exports.isEmpty() && endOf(file, isInAll).filter(isInAll).isPresent();
+  }
+
+  /**
+   * Whether a file lies on the mount of an image, and that mount has nothing of the host itself.
+   * Such a mount counts as one share even if its type does not say so, as with CIFS or FUSE. The
+   * host's own exports have their own rule, {@link #isInExportsOf}.
+   */
+  static boolean isOnStorageMountOf(String file, String image, DiskFacts facts) {
+    Mounts mounts = Mounts.below(facts.root());
+    Optional<Mount> mount = mounts.above(withoutLinks(image).toString());
+    if (mount.isEmpty() || !LocalDisks.exportsOf(pathOf(image), facts).isEmpty()) {
+      return false;
+    }
+    Path point = Path.of(mount.get().point());
+    if (HOST_DIRECTORIES.stream().anyMatch(it -> it.startsWith(point) || point.startsWith(it))) {
+      return false;
+    }
+    // The mount must be reached by the text of the path, because the file server decides what this
+    // daemon sees of links. Another file system may be mounted below it.
+    return endOf(file, point::equals).equals(Optional.of(point))
+        && mounts.above(withoutLinks(file).toString()).equals(mount);
   }
 
   private boolean isExported(Path place) {
@@ -297,10 +354,15 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
    * the leases counts as shared whatever its type, because this host may be its file server.
    */
   private boolean isHostPrivate(Path directory) throws IOException {
-    return Stream.of("/dev", "/proc", "/sys").anyMatch(directory::startsWith)
-        || (Sharing.ofFile(directory.toString()) == Sharing.LOCAL
-            && !isExported(directory)
-            && (isSystemDirectory(directory) || !isSameFileSystem(directory, leases)));
+    if (Stream.of("/dev", "/proc", "/sys").anyMatch(directory::startsWith)) {
+      return true;
+    }
+    if (Sharing.ofFile(directory.toString()) != Sharing.LOCAL) {
+      // The root file system may be of a type that is not known.
+      return isSystemDirectory(directory) && isSameFileSystem(directory, ROOT);
+    }
+    return !isExported(directory)
+        && (isSystemDirectory(directory) || !isSameFileSystem(directory, leases));
   }
 
   /**

@@ -92,6 +92,11 @@ public record GuestRecord(
       return definition.autostart();
     }
 
+    /** Returns the {@link #disks} and the {@link #backingImages}. */
+    public List<String> images() {
+      return Stream.concat(disks.stream(), backingImages.stream()).toList();
+    }
+
     /** Returns these traits with another name and definition. */
     public Traits defined(String newName, Definition next) {
       return with(

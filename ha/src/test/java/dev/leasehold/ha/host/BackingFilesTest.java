@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.LocalDisks;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainXml;
@@ -16,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -41,12 +44,36 @@ class BackingFilesTest {
         chain.flatMap(it -> DomainXml.parse(withChain(it))).map(DomainXml::disksOnly));
   }
 
-  private static Optional<String> atBoot(String found, String defined) {
-    return BackingFiles.refusal(
-        DomainXml.parse(withChain(found)).orElseThrow(),
-        DomainXml.parse(withChain(defined)),
-        Optional.empty(),
-        _ -> true);
+  private static DomainXml xml(String chain) {
+    return DomainXml.parse(withChain(chain)).orElseThrow();
+  }
+
+  private static Optional<String> atStart(String found, String defined) {
+    return BackingFiles.refusal(xml(found), List.of(xml(defined)), List.of(), _ -> true);
+  }
+
+  /** Checks a guest without a definition, on a host that shares only /share. */
+  private static Optional<String> besideOwnDisks(DomainXml found, GuestRecord... records) {
+    return BackingFiles.refusal(found, List.of(), List.of(records), it -> it.startsWith("/share/"));
+  }
+
+  /** Returns the record of a guest that has run with a disk and its backing files. */
+  private static GuestRecord recordOf(String disk, String... backing) {
+    GuestRecord sample = SampleRecords.of(disk);
+    String definition =
+        new String(withChain(backing.length == 0 ? "" : on(backing[0])), StandardCharsets.UTF_8);
+    return sample.withDisksOf(
+        Domain.parse(definition.replace("/share/g.qcow2", disk), Path.of("/none")).orElseThrow());
+  }
+
+  /** Returns the definition of another top image, with a chain below it. */
+  private static DomainXml overlay(String top, String chain) {
+    String text = new String(withChain("CHAIN"), StandardCharsets.UTF_8);
+    return DomainXml.parse(
+            text.replace("/share/g.qcow2", top)
+                .replace("CHAIN", chain)
+                .getBytes(StandardCharsets.UTF_8))
+        .orElseThrow();
   }
 
   @Test
@@ -82,10 +109,10 @@ class BackingFilesTest {
   }
 
   @Test
-  void aStartAtBootIsRefusedIfAHeaderNamesAFileOfTheHost() {
-    assertThat(atBoot(on("/etc/passwd"), "").orElseThrow()).contains("/etc/passwd");
-    assertThat(atBoot(on("/share/../etc/passwd"), "")).isPresent();
-    assertThat(atBoot(on("/var/tmp/link/../../../share/beside"), "")).isPresent();
+  void aStartIsRefusedIfAHeaderNamesAFileOfTheHost() {
+    assertThat(atStart(on("/etc/passwd"), "").orElseThrow()).contains("/etc/passwd");
+    assertThat(atStart(on("/share/../etc/passwd"), "")).isPresent();
+    assertThat(atStart(on("/var/tmp/link/../../../share/beside"), "")).isPresent();
   }
 
   @Test
@@ -93,8 +120,8 @@ class BackingFilesTest {
     String untouched =
         on("/etc/passwd")
             .replace("passwd'/>", "passwd'><seclabel model='dac' relabel='no'/></source>");
-    assertThat(atBoot(untouched, "")).isPresent();
-    assertThat(atBoot(untouched, untouched)).isEmpty();
+    assertThat(atStart(untouched, "")).isPresent();
+    assertThat(atStart(untouched, untouched)).isEmpty();
   }
 
   @Test
@@ -102,11 +129,11 @@ class BackingFilesTest {
     Path base = share.resolve("base");
     ByteBuffer header = ByteBuffer.allocate(104).putInt(0, 0x514649fb).putInt(4, 3);
     Files.write(base, header.array());
-    assertThat(atBoot(on(base + ""), on(base + ""))).isEmpty();
+    assertThat(atStart(on(base + ""), on(base + ""))).isEmpty();
 
     Files.write(base, header.putLong(72, 4).array());
 
-    assertThat(atBoot(on(base + ""), on(base + "")).orElseThrow()).contains("another file");
+    assertThat(atStart(on(base + ""), on(base + "")).orElseThrow()).contains("another file");
     assertThat(afterOutage(Optional.of(on(base + ""))).unfit()).isPresent();
   }
 
@@ -130,7 +157,7 @@ class BackingFilesTest {
 
     writeHeader(base, data);
     assertThat(afterOutage(chain).unfit()).isEmpty();
-    assertThat(atBoot(chain.get(), chain.get())).isEmpty();
+    assertThat(atStart(chain.get(), chain.get())).isEmpty();
 
     for (String names : List.of(other + "", link, "nbd:unix:/s", data + " " + other)) {
       writeHeader(base, names.split(" ", -1));
@@ -156,37 +183,64 @@ class BackingFilesTest {
         "<backingStore type='network'><format type='raw'/><source protocol='nbd'>"
             + "<host transport='unix' socket='/run/s'/></source></backingStore>";
     for (String chain : List.of(descriptor, socket)) {
-      assertThat(atBoot(chain, "")).isPresent();
-      assertThat(atBoot(chain, chain)).isEmpty();
+      assertThat(atStart(chain, "")).isPresent();
+      assertThat(atStart(chain, chain)).isEmpty();
     }
   }
 
   @Test
-  void aStartAtBootMayHaveWhatIsDefinedOrLiesBesideTheImage() {
-    assertThat(atBoot(on("/var/lib/base"), on("/var/lib/base"))).isEmpty();
-    assertThat(atBoot(on("/share/rebased"), "")).isEmpty();
+  void aStartMayHaveWhatIsDefinedOrLiesBesideTheImage() {
+    assertThat(atStart(on("/var/lib/base"), on("/var/lib/base"))).isEmpty();
+    assertThat(atStart(on("/share/rebased"), "")).isEmpty();
   }
 
   @Test
   void aHeaderThatNobodyElseCanWriteIsBelieved() {
-    DomainXml found = DomainXml.parse(withChain(on("/var/lib/base"))).orElseThrow();
-    assertThat(BackingFiles.refusal(found, Optional.empty(), Optional.empty(), _ -> false))
-        .isEmpty();
+    assertThat(besideOwnDisks(overlay("/local/top", on("/var/lib/base")))).isEmpty();
+    // guestfish reads a disk of any format through such an overlay.
+    String descriptor = on("/share/v.vmdk").replace("qcow2", "vmdk");
+    assertThat(besideOwnDisks(overlay("/local/top", descriptor))).isEmpty();
+  }
+
+  @Test
+  void aLocalImageThatAForgedHeaderNamesIsNotBelieved() {
+    String chain = on("/local/scratch").replace("<backingStore/>", on("/local/other-guest"));
+    List<DomainXml> defined = List.of(overlay("/local/scratch", ""));
+    assertThat(BackingFiles.refusal(xml(chain), defined, List.of(), it -> it.startsWith("/share/")))
+        .hasValueSatisfying(it -> assertThat(it).contains("/local/other-guest"));
+  }
+
+  @Test
+  void aRescueGuestGetsTheRecordedBackingFilesOfItsDiskAndNoOthers() {
+    DomainXml found = xml(on("/var/lib/base"));
+    assertThat(besideOwnDisks(found, recordOf("/share/g.qcow2", "/var/lib/base"))).isEmpty();
+    assertThat(besideOwnDisks(found, recordOf("/share/other", "/var/lib/base"))).isPresent();
+    assertThat(besideOwnDisks(found, recordOf("/share/g.qcow2"))).isPresent();
   }
 
   @Test
   void aTemplateMustNotNameAFileBesideItsOverlay() {
     String chain = on("/templates/base").replace("<backingStore/>", on("/share/other"));
-    assertThat(atBoot(chain, on("/templates/base")).orElseThrow()).contains("/share/other");
+    assertThat(atStart(chain, on("/templates/base")).orElseThrow()).contains("/share/other");
   }
 
   @Test
-  void aRecordedDiskGetsNotEvenTheImageOfItsNeighbour() {
-    DomainXml found = DomainXml.parse(withChain(on("/share/other"))).orElseThrow();
+  void aRecordedDiskMayBeRebasedButNotOnTheDiskOfAnotherGuest(@TempDir Path share)
+      throws IOException {
+    String disk = share.resolve("own").toString();
+    String other = Files.createFile(share.resolve("other")).toString();
+    String alias = Files.createLink(share.resolve("alias"), Path.of(other)).toString();
+    List<GuestRecord> records = List.of(recordOf(disk), recordOf(other));
+    Function<String, Optional<String>> rebased =
+        base -> BackingFiles.refusal(overlay(disk, on(base)), List.of(), records, _ -> true);
+
+    assertThat(rebased.apply(share + "/template")).isEmpty();
+    assertThat(rebased.apply(other)).isPresent();
+    assertThat(rebased.apply(alias)).isPresent();
+    // A new guest may be a clone of a guest that serves as a template.
     assertThat(
-            BackingFiles.refusal(
-                found, Optional.empty(), DomainXml.parse(withChain("")), _ -> true))
-        .isPresent();
+            BackingFiles.refusal(overlay(share + "/new", on(other)), List.of(), records, _ -> true))
+        .isEmpty();
   }
 
   // ---- local guests ----

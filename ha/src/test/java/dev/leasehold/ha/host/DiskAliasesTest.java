@@ -3,7 +3,10 @@ package dev.leasehold.ha.host;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.leasehold.cluster.naming.NetworkDisks;
+import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
@@ -13,6 +16,7 @@ import dev.leasehold.lease.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -67,6 +71,34 @@ class DiskAliasesTest {
 
     assertThat(refusal(running, link, other)).get().asString().endsWith("virsh edit web");
     assertThat(refusal(onRemovedImage, disk, other)).isEmpty();
+  }
+
+  @Test
+  void aDiskHasTheUsersThatNameItByAnyPath() throws IOException {
+    Path link = Files.createSymbolicLink(images.resolve("link"), disk);
+    List<GuestRecord> web = List.of(runningOn(disk + "", List.of(identityAs(disk + ""))));
+    DiskAliases aliases = new DiskAliases(images);
+
+    assertThat(aliases.usersOf(disk + "", web)).isEqualTo(web);
+    assertThat(aliases.usersOf(link + "", web)).isEqualTo(web);
+    Path copy = Files.copy(disk, images.resolve("copy"));
+    assertThat(aliases.usersOf(copy + "", web)).isEmpty();
+    // The recorded guest would start on a new file at its path.
+    Files.move(copy, disk, StandardCopyOption.REPLACE_EXISTING);
+    assertThat(aliases.usersOf(disk + "", web)).isEqualTo(web);
+  }
+
+  @Test
+  void theSamePathOnAnotherHostsOwnDiskIsAnotherDisk() {
+    DiskIdentity there = new DiskIdentity(disk + "", "ext4", "", identityAs("").inode(), false);
+    String served = NetworkDisks.onSocket("nbd", "/run/nbd", "web");
+    String rbd = NetworkDisks.rbd("vms/web", "");
+    DiskAliases aliases = new DiskAliases(images);
+
+    assumeTrue(Sharing.ofFile(disk + "") == Sharing.LOCAL, "needs a local file system");
+    assertThat(aliases.usersOf(disk + "", List.of(runningOn(disk + "", List.of(there))))).isEmpty();
+    assertThat(aliases.usersOf(served, List.of(runningOn(served, List.of())))).isEmpty();
+    assertThat(aliases.usersOf(rbd, List.of(runningOn(rbd, List.of())))).hasSize(1);
   }
 
   private DiskIdentity identityAs(String path) {

@@ -11,6 +11,7 @@ import dev.leasehold.libvirt.domain.Domain;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -156,6 +157,28 @@ class ExportedLinksTest {
     assertThat(mayBeBasedOn(file("srv/export/pool/base"))).isTrue();
     assertThat(mayBeBasedOn(file("srv/secret"))).isFalse();
     assertThat(mayBeBasedOn(export.resolve("../secret"))).isFalse();
+  }
+
+  @Test
+  void aMountThatHasNothingOfTheHostCountsAsOneShare() throws IOException {
+    Path template = file("srv/export/templates/base");
+    Path inner = file("srv/export/inner/secret");
+    assertThat(isOnMountOfDisk(template)).isFalse();
+
+    Files.writeString(
+        root.resolve("proc/self/mountinfo"),
+        "2 1 999:2 / %1$s rw - cifs source rw\n3 2 999:3 / %1$s/inner rw - ext4 source rw\n"
+            .formatted(export),
+        StandardOpenOption.APPEND);
+
+    assertThat(isOnMountOfDisk(template)).isTrue();
+    assertThat(isOnMountOfDisk(file("srv/secret"))).isFalse();
+    assertThat(isOnMountOfDisk(export.resolve("../secret"))).isFalse();
+    assertThat(isOnMountOfDisk(inner)).isFalse();
+  }
+
+  private boolean isOnMountOfDisk(Path base) {
+    return SymbolicLinks.isOnStorageMountOf(base.toString(), disk.toString(), new DiskFacts(root));
   }
 
   private boolean mayBeBasedOn(Path base) {

@@ -66,6 +66,21 @@ class SymbolicLinksTest {
   }
 
   @Test
+  void aStartMayHaveANewLinkThatGivesItsMakerNothingButAFailoverMayNot() throws IOException {
+    assumeTrue(Sharing.ofFile(share.toString()) == Sharing.LOCAL, "needs a local file system");
+    List<PathLinks> recorded = start();
+    SymbolicLinks finder = new SymbolicLinks(share);
+    link("iso", Files.createFile(share.resolve("debian-13.iso")).toString());
+
+    assertThat(finder.refusalOfStart(start(), recorded, OptionalInt.empty())).isEmpty();
+    assertThat(refusal(recorded)).isPresent();
+
+    link("iso", "/etc/passwd");
+    assertThat(finder.refusalOfStart(start(), recorded, OptionalInt.empty())).isPresent();
+    assertThat(finder.refusalOfStart(start(), start(), OptionalInt.empty())).isEmpty();
+  }
+
+  @Test
   void aLinkOfQemusUserIsNotLearntFromTheStatusFile() throws IOException {
     int owner =
         (int) Files.getAttribute(link("log", "/etc"), "unix:uid", LinkOption.NOFOLLOW_LINKS);

@@ -3,12 +3,12 @@ package dev.leasehold.libvirt.domain;
 
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
@@ -49,6 +49,24 @@ public final class DomainXml {
    * @param name the path of the medium, or {@code POOL/VOLUME} if this host lacks its pool
    */
   public record Medium(String drive, String name) {}
+
+  /**
+   * One image in the chain of a disk.
+   *
+   * @param name its path, or else a description of its source, which does not begin with a slash
+   * @param format its format, such as {@code qcow2}
+   * @param dataFile its external data file, if the definition names one
+   */
+  public record Image(String name, String format, Optional<Image> dataFile) {
+
+    /**
+     * Whether the image can lead QEMU to files or sockets that no definition shows. That holds for
+     * an image on the network, and for other formats than raw and qcow2, such as a VMDK descriptor.
+     */
+    public boolean isIndirect() {
+      return !name.startsWith("/") || !Set.of("raw", "qcow2").contains(format);
+    }
+  }
 
   DomainXml(XmlElement root) {
     this.root = root;
@@ -385,38 +403,32 @@ public final class DomainXml {
   }
 
   /**
-   * The paths of the qcow2 images for which this definition names no external data file.
+   * Returns the images of each disk and medium, from the top image down to the last backing file.
    *
    * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it
    */
-  public Set<String> qcow2WithoutDataFile(Path guests) {
-    return images(
-        guests,
-        image -> !image.has("source", "dataStore") && formats(image).anyMatch("qcow2"::equals));
+  public List<List<Image>> chains(Path guests) {
+    DiskSources sources = DiskSources.beside(guests);
+    return disks().map(disk -> chain(disk, sources)).toList();
   }
 
-  /**
-   * Names the backing images that can lead QEMU to further files or sockets: those on the network,
-   * and those in another format than raw and qcow2, such as a descriptor of VMDK. The caller may
-   * change the result.
-   */
-  public Set<String> indirectBackingImages(Path guests) {
-    DiskSources sources = DiskSources.beside(guests);
-    Set<String> found = new TreeSet<>();
-    disks()
-        .flatMap(XmlElement::withDescendants)
-        .filter(it -> Set.of("backingStore", "dataStore").contains(it.name()) && it.has("source"))
-        .forEach(
-            image -> {
-              String format = image.attributeOf("format", "type");
-              Optional<String> path = sources.path(image);
-              if (path.isEmpty() || !Set.of("raw", "qcow2").contains(format)) {
-                String name =
-                    path.or(() -> DiskSources.server(image)).orElse(image.attribute("type"));
-                found.add(name + " (" + format + ")");
-              }
-            });
-    return found;
+  private static List<Image> chain(XmlElement disk, DiskSources sources) {
+    List<Image> chain = new ArrayList<>();
+    for (Optional<XmlElement> next = Optional.of(disk);
+        next.isPresent();
+        next = next.get().first("backingStore")) {
+      if (next.get().has("source")) {
+        chain.add(image(next.get(), sources));
+      }
+    }
+    return chain;
+  }
+
+  private static Image image(XmlElement image, DiskSources sources) {
+    return new Image(
+        sources.path(image).or(() -> DiskSources.server(image)).orElse(image.attribute("type")),
+        formats(image).findFirst().orElse(""),
+        image.first("source", "dataStore").map(data -> image(data, sources)));
   }
 
   private Set<String> images(Path guests, Predicate<XmlElement> isWanted) {

@@ -98,8 +98,14 @@ public final class DiskLeases implements AutoCloseable {
     default void starts(Guest guest, DomainStatus status) throws LeaseFailure {}
 
     /**
-     * A guest is about to run, although its status file is missing or cannot be read. A failure
-     * refuses the start. This method must not block.
+     * A guest is about to get a process that is no {@linkplain #starts start}: the destination of a
+     * migration, or the process of a revert. QEMU has not been executed yet. A failure refuses it.
+     */
+    default void continues(Guest guest, DomainStatus status) throws LeaseFailure {}
+
+    /**
+     * A QEMU of libvirt is about to run, although its status file is missing or cannot be read. A
+     * failure refuses the start. This method must not block.
      */
     default void startsUnchecked(Guest guest) throws LeaseFailure {}
 
@@ -281,7 +287,11 @@ public final class DiskLeases implements AutoCloseable {
       callListener(guest, () -> startListener.admit(guest));
     }
     if (status.isEmpty()) {
-      startListener.startsUnchecked(guest);
+      // Other clients of the socket have neither of these files.
+      if (LibvirtFiles.written(world.guests(), guest.name()).isPresent()
+          || LibvirtFiles.hasPid(world.guests(), guest.name(), guest.pid())) {
+        startListener.startsUnchecked(guest);
+      }
       return;
     }
     List<GrantedLease> inherited = holders.claimInheritance(guest);
@@ -292,6 +302,8 @@ public final class DiskLeases implements AutoCloseable {
       boolean isWitnessed = !isLocal && !status.get().migrates() && inherited.isEmpty();
       if (isWitnessed && status.get().is(Operation.START)) {
         callListener(guest, () -> startListener.starts(guest, status.get()));
+      } else if (!isLocal) {
+        callListener(guest, () -> startListener.continues(guest, status.get()));
       }
       holder.start(status.get(), inherited);
       if (isWitnessed && keepsRecords()) {

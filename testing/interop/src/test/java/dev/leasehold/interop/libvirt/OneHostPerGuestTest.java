@@ -164,6 +164,7 @@ class OneHostPerGuestTest {
   private void itIsStoppedAndFetched() {
     lab.destroy("b", "web");
     cluster.awaitState("web", "stopped");
+    itsDiskIsRefusedToAnotherGuest();
     String namesake = defineNamesake("a");
 
     assertThat(lab.leasehold("a", "migrate", "web").succeeded().output())
@@ -173,6 +174,21 @@ class OneHostPerGuestTest {
     assertThat(definedOn("b")).isEmpty();
     assertThat(copyOn("b", "web.xml")).contains("volume='web.qcow2'");
     lab.start("a", "web").succeeded();
+  }
+
+  /** Host a does not define the stopped guest, so virt-install could not warn there. */
+  private void itsDiskIsRefusedToAnotherGuest() {
+    String refusal = "disk %s belongs to guest web of host labb".formatted(IMAGE);
+    lab.define("a", "fresh", IMAGE);
+    assertThat(lab.start("a", "fresh").failed().output()).contains(refusal);
+    assertThat(lab.query("a", "why", "fresh").failed().output()).contains(refusal);
+    lab.sh("a", "virsh undefine fresh");
+
+    lab.define("a", "fresh", lab.disk("fresh.raw"));
+    lab.start("a", "fresh").succeeded();
+    assertThat(lab.virsh("a", "attach-disk fresh " + IMAGE + " vdb").failed().output())
+        .contains(refusal);
+    lab.sh("a", "virsh destroy fresh; virsh undefine fresh");
   }
 
   /** Defines the guest anew, as a careless playbook would, and returns the new UUID. */
@@ -291,7 +307,7 @@ class OneHostPerGuestTest {
     assertThat(lab.sh("a", "virsh domblklist clone")).contains(CLONE + ".saved");
   }
 
-  /** Also puts the true backing file into the header again, which a start by virsh believes. */
+  /** Also puts the true backing file into the header again. */
   private void aStoppedGuestStartsOnlyOnItsOwnTemplate(String template) {
     cluster.awaitReport(
         "b",
@@ -299,6 +315,7 @@ class OneHostPerGuestTest {
         report -> HaCluster.guest(report, "clone").path("host").asText().equals("laba"));
     lab.destroy("a", "clone");
     cluster.awaitState("clone", "stopped");
+    assertThat(lab.start("a", "clone").failed().output()).contains("depends on /etc/passwd");
     lab.sh("a", "qemu-img rebase -u -F raw -b %s %s".formatted(template, CLONE));
     lab.sh("a", "mv %s %1$s.aside; truncate -s 8M %1$s; chmod 666 %1$s".formatted(template));
 

@@ -396,6 +396,8 @@ public final class Scenario implements World.Driver {
       case "has space again" -> guest.running().orElseThrow().halt(Optional.empty());
       case "disk is not mounted" -> guest.traits().add(Vm.Trait.UNMOUNTED_DISK);
       case "disk is mounted" -> guest.traits().remove(Vm.Trait.UNMOUNTED_DISK);
+      case "header is forged" -> guest.traits().add(Vm.Trait.FORGED_HEADER);
+      case "header is mended" -> guest.traits().remove(Vm.Trait.FORGED_HEADER);
       case "disk hangs" -> guest.traits().add(Vm.Trait.HANGING_DISK);
       case "disk answers" -> guest.traits().remove(Vm.Trait.HANGING_DISK);
       case "firmware files become unreadable" -> guest.traits().add(Vm.Trait.UNREADABLE_FIRMWARE);

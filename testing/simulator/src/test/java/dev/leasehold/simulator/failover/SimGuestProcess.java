@@ -197,13 +197,25 @@ record SimGuestProcess(
   }
 
   @Override
-  public List<PathLinks> links(boolean isUnattended, Optional<GuestRecord> last) {
+  public List<PathLinks> links(Optional<GuestRecord> last) {
     return List.of();
   }
 
   @Override
-  public Optional<String> unknownBackingFile(GuestArchive recorded) {
-    return Optional.empty();
+  public Optional<String> foreignFile(List<byte[]> earlierRuns, List<GuestRecord> records) {
+    return qemu.guest().has(Vm.Trait.FORGED_HEADER)
+        ? Optional.of("its image depends on a file of the host")
+        : Optional.empty();
+  }
+
+  @Override
+  public boolean isAppliance() {
+    return false;
+  }
+
+  @Override
+  public List<GuestRecord> usersOf(String image, List<GuestRecord> records) {
+    return records.stream().filter(it -> it.guest().images().contains(image)).toList();
   }
 
   @Override

@@ -89,6 +89,8 @@ final class Vm {
     IGNORES_SHUTDOWN,
     HANGING_DISK,
     UNMOUNTED_DISK,
+    /** The header of the guest's image names a file of the host. */
+    FORGED_HEADER,
     UNREADABLE_FIRMWARE,
     UNREADABLE_RECORD,
     UNWRITABLE_RECORD,
