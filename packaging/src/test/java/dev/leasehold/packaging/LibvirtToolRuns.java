@@ -32,6 +32,8 @@ class LibvirtToolRuns {
   @BeforeAll
   void bootHosts() throws Exception {
     hosts = HostPair.boot("libvirt-tools", "trixie-tools");
+    // Only hosts with HA keep records, and check each start against them.
+    hosts.configure("restart_guests", "all");
     kvm1 = hosts.kvm1();
     kvm2 = hosts.kvm2();
   }
@@ -82,6 +84,7 @@ class LibvirtToolRuns {
     guest.checkImage(kvm2, "/srv/first-restored/moving.qcow2");
 
     guest.write(kvm2);
+    kvm2.until("leasehold ha moving off");
     kvm2.ok("kill -KILL $(cat /run/libvirt/qemu/moving.pid)");
     kvm1.until("virsh start moving");
     assertThat(kvm1.type(backup.formatted("inc", "first")).code()).isNotZero();
