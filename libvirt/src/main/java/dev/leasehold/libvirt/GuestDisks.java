@@ -126,6 +126,10 @@ public final class GuestDisks {
     return domain.leases().isEmpty()
         && domain.unresolvedVolumes().isEmpty()
         && domain.unidentifiedDisks().stream().allMatch(local::declares)
-        && images(domain).stream().allMatch(local::isLocal);
+        && images(domain).stream().allMatch(local::isLocal)
+        // A CD on the share may be a qcow2 image whose forged header names a local disk.
+        && domain.disks().stream()
+            .filter(it -> !it.backingImages().isEmpty())
+            .allMatch(it -> local.isLocal(it.path()));
   }
 }

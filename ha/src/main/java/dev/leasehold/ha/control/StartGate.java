@@ -214,7 +214,8 @@ public final class StartGate {
 
   /**
    * Refuses the destination of a migration, or the process of a revert to a snapshot, that would
-   * open a file of this host.
+   * open a file of this host. Also refuses a migration that would copy a disk onto that of another
+   * guest.
    */
   public void continues(Guest guest, GuestProcess process) throws LeaseFailure {
     Optional<GuestRecord> last = ledger.record();
@@ -227,6 +228,9 @@ public final class StartGate {
       }
     }
     List<PathLinks> _ = checkFiles(guest, process, last.filter(GuestRecord::hasRun));
+    if (ports.settings().restarts().isOn() && process.copiesStorage()) {
+      owners.checkStart(process, last);
+    }
   }
 
   private static void refuseFor(Optional<String> obstacle) throws LeaseFailure {

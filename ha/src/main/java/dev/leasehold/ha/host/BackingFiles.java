@@ -30,7 +30,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 
 /**
  * Decides which backing files and data files a guest may get. A definition seldom names them.
@@ -121,72 +120,95 @@ public final class BackingFiles {
       List<DomainXml> trusted,
       List<GuestRecord> records,
       Predicate<String> isDoubted) {
-    List<Image> known =
+    List<Image> images =
         trusted.stream()
             .flatMap(it -> it.chains(ConfigFiles.RUNNING_GUESTS).stream())
             .flatMap(List::stream)
-            .flatMap(image -> Stream.concat(Stream.of(image), image.dataFile().stream()))
             .toList();
+    Known known = new Known(images, records);
     return starting.chains(ConfigFiles.RUNNING_GUESTS).stream()
-        .flatMap(chain -> refusal(chain, known, records, isDoubted).stream())
+        .flatMap(chain -> refusal(chain, known, isDoubted).stream())
         .findFirst();
   }
 
   private static Optional<String> refusal(
-      List<Image> chain,
-      List<Image> known,
-      List<GuestRecord> records,
-      Predicate<String> isDoubted) {
+      List<Image> chain, Known known, Predicate<String> isDoubted) {
     // Doubt is passed down the chain. A forged header can name a local raw disk of the guest as a
     // qcow2 image, and the guest itself has then written the next header.
     List<String> doubted = new ArrayList<>();
     for (Image image : chain) {
-      if (!isAllowed(image, doubted, known, records)) {
+      if (!doubted.isEmpty() && !known.allowsBackingFile(image, doubted)) {
         return Optional.of(foreignFile(doubted.getLast(), image, "<backingStore>"));
       }
       if (isDoubted.test(image.name())) {
         doubted.add(image.name());
       }
-      Optional<Image> data = image.dataFile();
-      if (data.isPresent() && !isAllowed(data.get(), doubted, known, records)) {
-        return Optional.of(foreignFile(doubted.getLast(), data.get(), "<dataStore>"));
+      if (doubted.isEmpty()) {
+        continue;
       }
-      Optional<String> hidden =
-          doubted.isEmpty() ? Optional.empty() : hiddenDataFile(image, doubted.getLast());
-      if (hidden.isPresent()) {
-        return hidden;
+      Optional<String> refusal =
+          image
+              .dataFile()
+              .filter(it -> !known.allowsDataFile(it, doubted))
+              .map(it -> foreignFile(doubted.getLast(), it, "<dataStore>"))
+              .or(() -> hiddenDataFile(image, doubted.getLast()));
+      if (refusal.isPresent()) {
+        return refusal;
       }
     }
     return Optional.empty();
   }
 
   /**
-   * Whether some images may depend on a file.
+   * What nobody can have forged. In each method, {@code doubted} are the images that depend on the
+   * file, and whose headers may be forged.
    *
-   * @param doubted the images above that file whose headers may be forged
+   * @param images the images in the trusted definitions of the guest
+   * @param records the records of all guests
    */
-  private static boolean isAllowed(
-      Image file, List<String> doubted, List<Image> known, List<GuestRecord> records) {
-    if (doubted.isEmpty() || known.stream().anyMatch(it -> vouchesFor(it, file))) {
-      return true;
+  private record Known(List<Image> images, List<GuestRecord> records) {
+
+    boolean allowsBackingFile(Image file, List<String> doubted) {
+      // guestfish and a rescue guest open another guest's disk, with that guest's backing files.
+      boolean isRecorded =
+          !file.isIndirect()
+              && usersOf(doubted).stream()
+                  .anyMatch(it -> it.guest().backingImages().contains(file.name()));
+      return images.stream().anyMatch(it -> vouchesFor(it, file))
+          || isRecorded
+          || givesNothing(file, doubted);
     }
-    if (file.isIndirect()) {
-      return false;
+
+    /** QEMU writes to a data file, so a CD or a template that the guest only reads is none. */
+    boolean allowsDataFile(Image file, List<String> doubted) {
+      return images.stream()
+              .flatMap(it -> it.dataFile().stream())
+              .anyMatch(it -> vouchesFor(it, file))
+          || givesNothing(file, doubted);
     }
-    // guestfish and a rescue guest open the disk of another guest, with that guest's backing files.
-    List<GuestRecord> users =
-        records.stream().filter(it -> !Collections.disjoint(it.guest().disks(), doubted)).toList();
-    if (users.stream().anyMatch(it -> it.guest().backingImages().contains(file.name()))) {
-      return true;
+
+    /** Whether the writer of the headers has the file anyway. */
+    private boolean givesNothing(Image file, List<String> doubted) {
+      return !file.isIndirect()
+          && doubted.stream().allMatch(it -> isWithinReach(file.name(), it))
+          && !isDiskOfNeighbour(file, doubted);
     }
-    // A guest that has escaped from QEMU can write its own header, but not its neighbours' disks.
-    boolean readsNeighbour =
-        users.stream().anyMatch(it -> it.hasRun() && it.isListed())
-            && records.stream()
-                .filter(it -> it.isListed() && !users.contains(it))
-                .flatMap(it -> it.guest().disks().stream())
-                .anyMatch(disk -> DiskAliases.isSameFile(disk, file.name()));
-    return !readsNeighbour && doubted.stream().allMatch(it -> isWithinReach(file.name(), it));
+
+    /** A guest that has escaped from QEMU can write its own header, but no other guest's disk. */
+    private boolean isDiskOfNeighbour(Image file, List<String> doubted) {
+      List<GuestRecord> users = usersOf(doubted);
+      return users.stream().anyMatch(it -> it.hasRun() && it.isListed())
+          && records.stream()
+              .filter(it -> it.isListed() && !users.contains(it))
+              .flatMap(it -> it.guest().disks().stream())
+              .anyMatch(disk -> DiskAliases.isSameFile(disk, file.name()));
+    }
+
+    private List<GuestRecord> usersOf(List<String> disks) {
+      return records.stream()
+          .filter(it -> !Collections.disjoint(it.guest().disks(), disks))
+          .toList();
+    }
   }
 
   private static boolean vouchesFor(Image known, Image file) {
@@ -195,10 +217,11 @@ public final class BackingFiles {
   }
 
   private static String foreignFile(String image, Image file, String element) {
-    return ("the image %s depends on %s, which neither the guest's definition nor its record names."
-            + " Whoever writes the shared storage could get that file by forging the image's"
-            + " header. If the file is right, name it in the disk's %s with \"virsh edit\"; else"
-            + " find out who has changed the image")
+    return ("the image %s depends on %s, which neither the guest's persistent definition nor its"
+            + " record names. Whoever writes the shared storage could get that file by forging the"
+            + " image's header. If the file is right, base the image on a copy on the shared"
+            + " storage, or name the file in the disk's %s with \"virsh edit\"; else find out who"
+            + " has changed the image")
         .formatted(
             image,
             file.isIndirect() ? "%s (%s)".formatted(file.name(), file.format()) : file.name(),

@@ -253,7 +253,7 @@ public final class DiskIdentities {
    */
   private static boolean isHiddenFromDaemon(String path) {
     return (path.startsWith("/tmp/") || path.startsWith("/var/tmp/"))
-        && Files.exists(Path.of("/proc/1/root" + path));
+        && Files.exists(Path.of(SymbolicLinks.HOST_ROOT + path));
   }
 
   private static Optional<DiskIdentity> among(List<DiskIdentity> identities, String path) {

@@ -373,18 +373,7 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
         runningXml(),
         trusted,
         records,
-        image ->
-            !isOverlayOfAppliance(image)
-                && !config.localDisks().isLocal(image)
-                && !links.isOnOwnDisk(image));
-  }
-
-  /**
-   * Whether libguestfs has made an image for this guest on a disk of the host. The daemon cannot
-   * examine such an image, because systemd gives it a private /tmp.
-   */
-  private boolean isOverlayOfAppliance(String image) {
-    return isAppliance() && Domain.isReadersOverlay(image) && !SymbolicLinks.isShared(image);
+        image -> !config.localDisks().isLocal(image) && !links.isOnOwnDisk(image));
   }
 
   /** Whether the guest is the appliance of a libguestfs program, such as guestfish. */

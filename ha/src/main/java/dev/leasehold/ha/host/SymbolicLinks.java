@@ -31,6 +31,9 @@ import java.util.stream.Stream;
 record SymbolicLinks(Path leases, DiskFacts facts) {
   private static final Path ROOT = Path.of("/");
 
+  /** The root directory as the host sees it, without the private directories of the daemon. */
+  static final String HOST_ROOT = "/proc/1/root";
+
   /** The most links that the kernel follows in one path. */
   private static final int MAX_LINKS = 40;
 
@@ -192,6 +195,9 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
 
   /** Whether a file lies where no writer of shared storage reaches it. A device may be on a SAN. */
   boolean isOnOwnDisk(String file) {
+    if (isInHiddenTmp(file)) {
+      return true;
+    }
     Predicate<Path> isForeign =
         place -> {
           try {
@@ -201,6 +207,22 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
           }
         };
     return endOf(file, isForeign).filter(isForeign.negate()).isPresent();
+  }
+
+  /**
+   * Whether a file lies on the file system of the host's /tmp or /var/tmp. The daemon sees those
+   * only through process 1, because systemd gives it private directories.
+   */
+  private static boolean isInHiddenTmp(String file) {
+    Path path = pathOf(file);
+    Optional<String> tmp = Stream.of("/tmp", "/var/tmp").filter(path::startsWith).findFirst();
+    try {
+      return tmp.isPresent()
+          && Files.notExists(path)
+          && isSameFileSystem(Path.of(HOST_ROOT + file), Path.of(HOST_ROOT + tmp.get()));
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   /** Whether a path leads onto shared storage, and stays there by its text. */

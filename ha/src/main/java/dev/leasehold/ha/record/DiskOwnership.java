@@ -46,6 +46,12 @@ public record DiskOwnership(UUID uuid, String name, Optional<GuestRecord> own) {
   public String refusal(GuestRecord owner, String disk) {
     String other = owner.guest().name();
     String host = owner.run().host();
+    if (owner.guest().backingImages().contains(disk)) {
+      return ("disk %s is a backing file of guest %s of host %s, and a write to it would destroy"
+              + " that guest's disk. Give guest %s a copy of the file, or first make guest %2$s"
+              + " independent of it with \"virsh blockpull\"")
+          .formatted(disk, other, host, name);
+    }
     boolean isNamesake = other.equals(name);
     String operand = isNamesake ? owner.uuid().toString() : ShellWord.of(other);
     String wayOn =

@@ -211,6 +211,20 @@ class BackingFilesTest {
   }
 
   @Test
+  void aFileThatTheGuestOnlyReadsDoesNotBecomeItsDataFile() {
+    String data =
+        "<source file='/share/g.qcow2'><dataStore type='file'><format type='raw'/>"
+            + "<source file='/var/lib/base'/></dataStore></source>";
+    String text = xml("").text().replace("<source file='/share/g.qcow2'></source>", data);
+    DomainXml found = DomainXml.parse(text.getBytes(StandardCharsets.UTF_8)).orElseThrow();
+    List<GuestRecord> records = List.of(recordOf("/share/g.qcow2", "/var/lib/base"));
+
+    assertThat(BackingFiles.refusal(found, List.of(xml(on("/var/lib/base"))), records, _ -> true))
+        .hasValueSatisfying(it -> assertThat(it).contains("<dataStore>"));
+    assertThat(BackingFiles.refusal(found, List.of(found), records, _ -> true)).isEmpty();
+  }
+
+  @Test
   void aRescueGuestGetsTheRecordedBackingFilesOfItsDiskAndNoOthers() {
     DomainXml found = xml(on("/var/lib/base"));
     assertThat(besideOwnDisks(found, recordOf("/share/g.qcow2", "/var/lib/base"))).isEmpty();
@@ -255,13 +269,17 @@ class BackingFilesTest {
 
   /** Whether the guest of an image is local, if only the directory of that image is. */
   private static boolean isLocal(Path image, Path root) throws IOException {
+    return isLocal(image, root, "");
+  }
+
+  private static boolean isLocal(Path image, Path root, String moreDisks) throws IOException {
     Files.writeString(
         Files.createDirectories(root.resolve("proc/self")).resolve("mountinfo"),
         "1 0 999:1 / / rw - ext4 source rw\n");
     String xml =
         new String(withChain(""), StandardCharsets.UTF_8).replace("/share/g.qcow2", image + "");
     return BackingFiles.isLocal(
-        Domain.parse(xml, root).orElseThrow(),
+        Domain.parse(xml.replace("</devices>", moreDisks + "</devices>"), root).orElseThrow(),
         new LocalDisks("kvm1", List.of(image.getParent() + ""), new DiskFacts(root)));
   }
 
@@ -282,6 +300,16 @@ class BackingFilesTest {
       writeOverlay(middle, backing);
       assertThat(isLocal(top, root)).as(backing).isFalse();
     }
+  }
+
+  @Test
+  void aGuestIsNotLocalIfItsCdOnTheShareDependsOnALocalFile(@TempDir Path root) throws IOException {
+    Path top = Files.createFile(Files.createDirectory(root.resolve("local")).resolve("top"));
+    String victim = on(Files.createFile(top.resolveSibling("victim")).toString());
+    String cd = "<disk device='cdrom'><source file='/share/cd.iso'/>%s<readonly/></disk>";
+
+    assertThat(isLocal(top, root, cd.formatted(""))).isTrue();
+    assertThat(isLocal(top, root, cd.formatted(victim))).isFalse();
   }
 
   @Test
