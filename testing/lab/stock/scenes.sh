@@ -14,7 +14,7 @@ gate=(
   slow-drain+slow-failover
   restarts
   upgrade
-  frozen-daemon+rollback
+  stale-copy+frozen-daemon+rollback
   late-write@plain
   hardware-watchdog
 )
@@ -705,6 +705,45 @@ scene_image_owner() { # An image is given to root, as by a libvirt that cleans u
   await_output kvm2 'leasehold why db2' 'can start' 60
   on kvm2 virsh start db2
   undisturbed kvm1 kvm2 web1 vault
+}
+
+# Migrates a guest so that its source never learns of the arrival. The source's libvirt is traced until await_end_of_copy.
+migrate_without_answer() { # GUEST FROM TO
+  on "$2" 'systemd-run --collect --unit owners strace -f -e trace=/chown -o /run/owners -p $(systemctl show -P MainPID libvirtd)'
+  within 30 "the trace on $2" on "$2" 'grep -q "^TracerPid:.[1-9]" /proc/$(systemctl show -P MainPID libvirtd)/status'
+  on "$3" 'install /dev/stdin /root/lose-answer && mount --bind /root/lose-answer /usr/bin/virt-ssh-helper' <"$here/lose-answer"
+  on "$2" leasehold migrate "$1" "$3" >migrated 2>&1 || fail "the command denies the arrival of $1: see $PWD/migrated"
+  cat migrated
+  on "$3" umount --lazy /usr/bin/virt-ssh-helper
+}
+
+await_end_of_copy() { # GUEST HOST
+  within 60 "the end of the copy of $1" on "$2" "test ! -e /run/libvirt/qemu/$1.xml"
+  ! on "$2" "systemctl stop owners; grep /mnt/share /run/owners" || fail "$2 has changed the owner of a shared file"
+  ! on "$2" "tail -n 3 /var/log/libvirt/qemu/$1.log | grep 'terminating on signal'" || fail "the copy of $1 has closed its images"
+}
+
+scene_stale_copy() { # Two migrations lose the destination's answer. The daemon ends the stale copy, and a person a suspended one.
+  local remedy
+  on kvm2 virsh snapshot-create-as db2 before-cut --live --memspec /var/lib/libvirt/images/db2.memory --diskspec /mnt/share/images/db2.qcow2,snapshot=no
+  await_offers
+  migrate_without_answer db2 kvm2 kvm1
+  await_end_of_copy db2 kvm2
+  on kvm2 "journalctl -u leasehold | grep 'the stale copy of .*db2.* was ended'" || fail 'no stale copy was left, so this scene proves nothing'
+  await_output kvm1 'virsh snapshot-current db2 --name' before-cut 60
+  on kvm1 virsh snapshot-delete db2 before-cut --metadata
+  poll=5 within 60 'a green headline' has_level kvm2 ok
+  no_warning_so_far
+
+  on kvm1 virsh suspend vault
+  migrate_without_answer vault kvm1 kvm2
+  remedy=$(tr -s ' \n' ' ' <migrated | grep -o 'leasehold guests vault --end-copy') || fail "no remedy is named: see $PWD/migrated"
+  on kvm1 "$remedy"
+  await_end_of_copy vault kvm1
+  on kvm2 virsh resume vault
+  poll=5 within 120 'a green headline' has_level kvm1 ok
+  expected_warnings='kvm1:guest_lacks_lease' no_warning_so_far
+  undisturbed kvm1 kvm2 "${guests[@]}"
 }
 
 scene_removed_files() { # A job on the NAS deletes the lease of db2, and then renames its image.

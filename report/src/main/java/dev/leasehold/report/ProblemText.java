@@ -8,6 +8,7 @@ import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
+import dev.leasehold.libvirt.leases.OldCopy;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -253,8 +254,8 @@ public final class ProblemText {
               "SPLIT BRAIN: guest %s runs on this host, but %s. Both may be writing to the disk"
                   .formatted(guest, cause),
               ": ",
-              "end one of them now, which discards its memory (on this host: kill -9 %s), then check the disk"
-                  .formatted(problem.get(Field.PID)));
+              "end one of them now, which discards its memory, and then check the disk. To end this one, run on its host: virsh suspend %s; %s"
+                  .formatted(ShellWord.of(guest), OldCopy.command(guest)));
       case GUEST_LACKS_LEASE ->
           new Words(
               "guest %s lacks a lease: %s".formatted(guest, cause),

@@ -8,14 +8,12 @@ import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.engine.port.Processes;
-import dev.leasehold.ha.host.GuestFiles;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.client.Virsh;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.libvirt.leases.ResumeOverride;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.util.Optional;
 
 /**
  * {@code leasehold guests GUEST --force-resume}: resumes a guest whose memory may be stale. The
@@ -29,14 +27,7 @@ final class ForcedResume {
    */
   static String resume(String name, LeaseholdConfig config) throws Failure {
     String shown = Printable.line(name);
-    Optional<GuestFiles> files = name.contains("/") ? Optional.empty() : GuestFiles.of(name);
-    if (files.isEmpty() || !files.get().status().isPaused()) {
-      throw new Failure(
-          ExitCode.NO_INPUT,
-          "no guest with the name %s is paused on this host, or it is still migrating\nRun this as root on the guest's host. \"virsh list\" shows the guests of this host."
-              .formatted(shown));
-    }
-    Guest guest = new Guest(files.get().uuid(), name, files.get().pid());
+    Guest guest = PausedGuest.named(name);
     Processes processes = HostPorts.processes();
     ResumeOverride override = new ResumeOverride(StateDirectory.path(), processes);
     try {

@@ -129,6 +129,14 @@ public final class GuestsCommand extends Subcommand {
               + " disks. It is refused if the leases prove that.")
   boolean forceResume;
 
+  @Option(
+      names = "--end-copy",
+      description =
+          "End GUEST, which is paused on this host and may run on another, and discard its memory."
+              + " Unlike virsh destroy and kill -9, this neither writes to its disks nor takes them"
+              + " from the running guest. HA does not restart it.")
+  boolean endCopy;
+
   @Option(names = "--xml", description = "Print the newest definition of GUEST, for virsh define.")
   boolean xml;
 
@@ -141,12 +149,13 @@ public final class GuestsCommand extends Subcommand {
   @Override
   public int run(Terminal terminal) throws Failure {
     long asked =
-        Stream.of(pause.isPresent(), forget, firmware.isPresent(), forceResume, xml, json)
+        Stream.of(pause.isPresent(), forget, firmware.isPresent(), forceResume, endCopy, xml, json)
             .filter(it -> it)
             .count();
     if (asked > 1) {
       throw new UsageException(
-          "give only one of --pause, --forget, --firmware, --force-resume, --xml and --json");
+          "give only one of --pause, --forget, --firmware, --force-resume, --end-copy, --xml and"
+              + " --json");
     }
     Bounds.check("--pause", pause, 0, MAX_PAUSE);
     if (forget || firmware.isPresent()) {
@@ -156,6 +165,10 @@ public final class GuestsCommand extends Subcommand {
     LeaseholdConfig config = Configuration.readUsual().config();
     if (forceResume) {
       terminal.print(ForcedResume.resume(requireName(), config));
+      return ExitCode.OK.number();
+    }
+    if (endCopy) {
+      terminal.print(CopyEnd.end(requireName(), config));
       return ExitCode.OK.number();
     }
     try {

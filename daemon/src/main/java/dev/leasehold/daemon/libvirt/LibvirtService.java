@@ -54,6 +54,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
+import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -174,6 +175,7 @@ public final class LibvirtService extends Service {
     socket = Optional.of(listener);
     clusterService.join();
     leases.resumeBy(this::resume);
+    leases.endCopiesBy(this::endCopy);
     leases.overrideBy(
         new ResumeOverride(context.environment().stateDirectory(), context.ports().processes()));
     leases.start();
@@ -210,6 +212,14 @@ public final class LibvirtService extends Service {
       libvirt.resume(guest.uuid());
     } catch (LibvirtException e) {
       throw LeaseFailure.unavailable("the daemon keeps trying to resume it: " + e.message());
+    }
+  }
+
+  private void endCopy(Guest guest, IntPredicate signal) throws LeaseFailure {
+    try {
+      libvirt.endCopy(guest, signal);
+    } catch (LibvirtException e) {
+      throw LeaseFailure.unavailable(e.message());
     }
   }
 

@@ -23,6 +23,7 @@ import dev.leasehold.ha.record.Requests;
 import dev.leasehold.libvirt.client.DomainState;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.leases.OldCopy;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -327,10 +328,23 @@ final class LiveMove extends MoveAttempt {
             "libvirt to end the migration of " + name,
             LIBVIRT_STEP,
             () -> move.process().filter(GuestProcess::migrates).isEmpty());
+    // libvirt leaves the source paused if it has missed the destination's answer. The daemon ends
+    // that copy once the guest has provably run there, which libvirt permits only while the
+    // snapshots are parked. Or it resumes the guest, once that has provably not happened.
+    boolean _ =
+        !hasBegun()
+            || wasPaused
+            || move.await(
+                "the leases to show where " + name + " runs",
+                DESTINATION_STEP,
+                () -> move.process().filter(GuestProcess::isPaused).isEmpty());
     move.release();
     Optional<GuestProcess> process = move.process();
     if (process.isEmpty()) {
       return hasBegun() ? Phase.ARRIVING : end(Code.ENDED_IN_MOVE.of(name, move.here()));
+    }
+    if (hasBegun() && !process.get().isRunning() && isRecordedOnDestination()) {
+      return Phase.ARRIVING;
     }
     awaitSnapshots();
     Optional<MoveCause> cause =
@@ -342,6 +356,11 @@ final class LiveMove extends MoveAttempt {
       return end(Code.LEFT_PAUSED.of(name).because(cause.orElse(cutOff)));
     }
     return Phase.ENDED;
+  }
+
+  private boolean isRecordedOnDestination() throws IOException {
+    return isRecorded
+        && move.readRecord().filter(it -> it.run().host().equalsIgnoreCase(host)).isPresent();
   }
 
   private Phase awaitArrival() throws IOException {
@@ -384,6 +403,8 @@ final class LiveMove extends MoveAttempt {
       Optional<String> obstacle = sendSettings(defined.get());
       if (obstacle.isPresent()) {
         keepDefinition(obstacle.get());
+      } else if (move.process().isPresent()) {
+        keepDefinition("an old copy is paused there, which this ends: " + OldCopy.command(name));
       } else {
         removeDefinition();
       }

@@ -50,6 +50,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecord.Run;
+import dev.leasehold.libvirt.leases.OldCopy;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Duration;
 import java.time.Instant;
@@ -493,8 +494,8 @@ final class RestartRules {
           blocked(
               HOST_UNFIT,
               here,
-              "a guest with its UUID has a process here; if that is a suspended old copy, end it"
-                  + " with \"kill -9\", because \"virsh destroy\" lets it write to the disks"));
+              "a guest with its UUID has a process here; if that is a suspended old copy, run on"
+                  + " host %s: %s".formatted(here, OldCopy.command(record.guest().name()))));
     }
     if (record.run().end() == End.HOST_SHUTDOWN
         && isSameHost()

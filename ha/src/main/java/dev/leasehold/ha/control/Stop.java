@@ -11,6 +11,7 @@ import dev.leasehold.ha.record.RequestOutcome.Code;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.leases.OldCopy;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.util.Optional;
@@ -96,8 +97,8 @@ final class Stop extends Operation {
     int pid = process.guest().pid();
     if (!process.isRunning() && ports.leasesOf(pid).isEmpty()) {
       return Optional.of(
-          "it is paused without leases, and a destroy would let it write to its disks; resume it first, or run on %s: kill -9 %d"
-              .formatted(here(), pid));
+          "it is paused without leases, and a destroy would let it write to its disks; resume it first, or run on %s: %s"
+              .formatted(here(), OldCopy.command(process.guest().name())));
     }
     return Optional.of("it is paused, and so cannot shut down; resume it, or add --force")
         .filter(_ -> !isForced && !process.isRunning());

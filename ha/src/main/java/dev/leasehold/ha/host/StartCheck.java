@@ -10,6 +10,7 @@ import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.HostNeeds;
 import dev.leasehold.libvirt.domain.HostNeeds.Kind;
 import dev.leasehold.libvirt.domain.HostNeeds.Need;
+import dev.leasehold.libvirt.leases.OldCopy;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -151,8 +152,8 @@ public final class StartCheck {
       return "that is another guest; rename one of the two";
     }
     return process.isPaused()
-        ? "if that is a suspended old copy, end its QEMU with \"kill -9\", because \"virsh"
-            + " destroy\" lets it write to the disks"
+        ? "if that is a suspended old copy, run on that host: "
+            + OldCopy.command(process.domain().name())
         : "if this lasts, run \"leasehold status\" on that host";
   }
 

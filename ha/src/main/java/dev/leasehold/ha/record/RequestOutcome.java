@@ -98,7 +98,10 @@ public record RequestOutcome(Code code, List<String> details, Optional<MoveCause
     STAYS(Severity.FAILURE, "guest %s stays: %s"),
     STAYS_ON(Severity.FAILURE, "guest %s stays on %s: %s"),
     WOULD_STAY(Severity.FAILURE, "guest %s would stay: %s"),
-    LEFT_PAUSED(Severity.FAILURE, "guest %s stays, and is paused: %s; see \"leasehold why GUEST\""),
+    LEFT_PAUSED(
+        Severity.FAILURE,
+        "guest %s is left paused, and has not been seen to arrive: %s; see \"leasehold why"
+            + " GUEST\""),
     ENDED_IN_MOVE(
         Severity.FAILURE, "guest %s has ended on %s while it moved; see \"leasehold why GUEST\""),
     DIED_ON_ARRIVAL(

@@ -162,8 +162,8 @@ class StartCheckTest implements Capabilities {
 
   @Test
   void onlyAPausedCopyOfTheSameGuestIsToBeKilled() throws IOException {
-    assertThat(remedy(withProcess(WEB.uuid(), "paused", "none"))).contains("kill -9");
-    assertThat(remedy(withProcess(WEB.uuid(), "running", "none"))).doesNotContain("kill");
+    assertThat(remedy(withProcess(WEB.uuid(), "paused", "none"))).contains("--end-copy");
+    assertThat(remedy(withProcess(WEB.uuid(), "running", "none"))).doesNotContain("--end-copy");
     assertThat(remedy(withProcess(new UUID(7, 7), "paused", "migration in"))).contains("rename");
   }
 

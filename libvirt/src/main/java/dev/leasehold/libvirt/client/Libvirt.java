@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.client;
 
+import dev.leasehold.libvirt.leases.Guest;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntPredicate;
 
 /**
  * The libvirt of one host. Implementations are thread-safe.
@@ -140,6 +142,15 @@ public interface Libvirt extends Capabilities {
 
   /** Ends a guest at once, as a power cut would. */
   void destroy(UUID guest) throws LibvirtException;
+
+  /**
+   * Ends the process of a guest that may run on another host. The process writes nothing more, and
+   * the guest's files keep their owners. This takes ten seconds, and libvirt then reports the guest
+   * as migrated. libvirt refuses it for a guest whose snapshots it lists.
+   *
+   * @param signal sends a signal to exactly that process, and returns whether it could
+   */
+  void endCopy(Guest guest, IntPredicate signal) throws LibvirtException;
 
   /**
    * Begins a live migration. It is the one call without a deadline, so the caller must watch it.

@@ -3,6 +3,9 @@ package dev.leasehold.libvirt.client;
 
 import dev.leasehold.libvirt.domain.DomainCapabilities;
 import dev.leasehold.libvirt.domain.HostNeeds.Emulation;
+import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -12,6 +15,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntPredicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -27,6 +31,9 @@ public final class Virsh implements Libvirt {
 
   /** The deadline of a start, which may have to load terabytes of memory. */
   private static final Duration START = Duration.ofHours(1);
+
+  /** The deadline of {@link #endCopy}, in which libvirt waits for up to 40 s for QEMU's exit. */
+  private static final Duration END_OF_COPY = Duration.ofMinutes(1);
 
   /** How often a call that waits asks whether it is to give up. */
   private static final Duration TICK = Duration.ofSeconds(1);
@@ -422,6 +429,25 @@ public final class Virsh implements Libvirt {
   }
 
   @Override
+  public void endCopy(Guest guest, IntPredicate signal) throws LibvirtException {
+    requireAvailable();
+    // virt-ssh-helper connects its input and output to the socket of libvirtd or of virtqemud.
+    ProcessBuilder command =
+        new ProcessBuilder("timeout", END_OF_COPY.toSeconds() + "s", "virt-ssh-helper", uri);
+    Process helper;
+    try {
+      helper = command.redirectError(ProcessBuilder.Redirect.DISCARD).start();
+    } catch (IOException e) {
+      throw LibvirtException.unanswered("virt-ssh-helper cannot be run: " + Reason.of(e));
+    }
+    try {
+      new EmptyMigration(helper.getInputStream(), helper.getOutputStream()).end(uri, guest, signal);
+    } finally {
+      helper.destroy();
+    }
+  }
+
+  @Override
   public void abortJob(UUID guest) throws LibvirtException {
     call("domjobabort", guest);
   }
@@ -517,14 +543,18 @@ public final class Virsh implements Libvirt {
    */
   private VirshProcess launch(List<String> command, String input, Output output)
       throws LibvirtException {
+    requireAvailable();
+    List<String> prefix = mark.isPresent() ? VirshProcess.BOUND_TO_THREAD : VirshProcess.DETACHED;
+    return new VirshProcess(
+        Stream.of(prefix, virsh, command).flatMap(List::stream).toList(), input, output::add);
+  }
+
+  private void requireAvailable() throws LibvirtException {
     Availability now = availability;
     if (now.isUnavailable()) {
       throw LibvirtException.unanswered(
           now == Availability.STOPPED ? "libvirt is stopped" : "libvirt does not answer");
     }
-    List<String> prefix = mark.isPresent() ? VirshProcess.BOUND_TO_THREAD : VirshProcess.DETACHED;
-    return new VirshProcess(
-        Stream.of(prefix, virsh, command).flatMap(List::stream).toList(), input, output::add);
   }
 
   /** The standard output of one call, which another thread reads. Thread-safe. */

@@ -290,6 +290,11 @@ public record DomainStatus(
   public boolean isPausedForSwitchOver() {
     return is(Operation.MIGRATION_OUT)
         && state.equals("paused")
-        && (reason.equals("migration") || reason.startsWith("post-copy"));
+        && (reason.equals("migration") || isPostCopy());
+  }
+
+  /** Whether the guest's memory is split between two hosts by a post-copy migration. */
+  public boolean isPostCopy() {
+    return reason.startsWith("post-copy");
   }
 }

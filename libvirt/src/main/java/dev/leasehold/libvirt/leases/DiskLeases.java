@@ -25,6 +25,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 
 /**
@@ -173,6 +174,22 @@ public final class DiskLeases implements AutoCloseable {
   /** Sets how to resume a guest whose resume was refused, once that is provably safe. */
   public void resumeBy(Resumer libvirt) {
     follower.resumeBy(libvirt);
+  }
+
+  /** The call of libvirt that ends an {@link OldCopy}. No thread that answers libvirt makes it. */
+  @FunctionalInterface
+  public interface CopyEnder {
+    /**
+     * Ends the guest's process, or fails with libvirt's error.
+     *
+     * @param signal sends a signal to exactly that process, and returns whether it could
+     */
+    void end(Guest guest, IntPredicate signal) throws LeaseFailure;
+  }
+
+  /** Sets how to end a process whose guest has provably run in another one since a migration. */
+  public void endCopiesBy(CopyEnder libvirt) {
+    follower.endCopiesBy(libvirt);
   }
 
   /** Sets where an administrator permits the resume of a guest whose memory may be stale. */

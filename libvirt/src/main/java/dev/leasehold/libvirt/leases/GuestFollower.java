@@ -8,6 +8,7 @@ import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.leases.DiskLeases.LeaseProblem;
 import dev.leasehold.linux.Threads;
+import dev.leasehold.ondisk.LastWriter;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.nio.file.WatchEvent;
@@ -26,8 +27,9 @@ import java.util.stream.Stream;
 
 /**
  * Reconciles the leases of each guest whenever libvirt writes the guest's status file, and
- * repeatedly while a lease is missing. It reports what cannot be repaired. Each guest has a task of
- * its own, so storage that hangs holds up only the guests that use it. Thread-safe.
+ * repeatedly while a lease is missing. It ends a process that is provably stale, and reports what
+ * cannot be repaired. Each guest has a task of its own, so storage that hangs holds up only the
+ * guests that use it. Thread-safe.
  */
 final class GuestFollower implements AutoCloseable {
   /** How often a status file is polled while the kernel does not notify of changes. */
@@ -53,13 +55,14 @@ final class GuestFollower implements AutoCloseable {
    */
   private static final Duration ALARM = Duration.ofSeconds(3);
 
-  /** How long to wait after an attempt to resume a guest, before the next attempt. */
-  private static final Duration RESUME_RETRY = Duration.ofSeconds(10);
+  /** How long to wait after an attempt to resume or end a guest, before the next attempt. */
+  private static final Duration CALL_RETRY = Duration.ofSeconds(10);
 
   private final DiskLeases.World world;
   private final Log log;
   private final Map<GuestHolder, Follow> followed = new ConcurrentHashMap<>();
   private volatile Optional<DiskLeases.Resumer> resumer = Optional.empty();
+  private volatile Optional<DiskLeases.CopyEnder> ender = Optional.empty();
   private volatile boolean isWatching;
   private volatile boolean closed;
 
@@ -70,6 +73,10 @@ final class GuestFollower implements AutoCloseable {
 
   void resumeBy(DiskLeases.Resumer libvirt) {
     resumer = Optional.of(libvirt);
+  }
+
+  void endCopiesBy(DiskLeases.CopyEnder libvirt) {
+    ender = Optional.of(libvirt);
   }
 
   /** Begins to watch the directory of status files; returns at once. */
@@ -149,7 +156,13 @@ final class GuestFollower implements AutoCloseable {
     private final Tasks.Signal changed = world.tasks().newSignal();
     private volatile Optional<LeaseProblem> problem = Optional.empty();
     private Optional<Long> failingSince = Optional.empty();
-    private Optional<Long> resumedAt = Optional.empty();
+    private Optional<Long> calledAt = Optional.empty();
+
+    /** Whether the first attempt to end a stale process is under way, which needs no alarm. */
+    private volatile boolean isEnding;
+
+    /** Whether libvirt has been asked to end the process. */
+    private boolean isStale;
 
     /** Why the guest still does not run; empty unless libvirt has left it paused. */
     private volatile Optional<String> whyPaused = Optional.empty();
@@ -210,10 +223,13 @@ final class GuestFollower implements AutoCloseable {
       try {
         // The pause is reported first, because the comparison may hang on storage.
         whyPaused =
-            holder.isLeftPaused()
+            isStale || holder.isLeftPaused()
                 ? whyPaused.or(() -> Optional.of("the daemon is checking its leases"))
                 : Optional.empty();
         GuestHolder.Outcome outcome = holder.reconcile();
+        if (holder.alive() && endIfStale()) {
+          return false;
+        }
         if (holder.alive()) {
           report(outcome);
         }
@@ -227,6 +243,48 @@ final class GuestFollower implements AutoCloseable {
       }
     }
 
+    /** Ends the process if its guest has run in another one, and returns whether that is so. */
+    private boolean endIfStale() {
+      Optional<LastWriter> successor;
+      try {
+        successor = holder.successor();
+      } catch (LeaseFailure e) {
+        return false; // The comparison reports this failure.
+      }
+      if (successor.isEmpty() || ender.isEmpty()) {
+        return false;
+      }
+      if (!mayCallLibvirt()) {
+        return true;
+      }
+      String proof = "it was continued by " + DiskHistory.describe(successor.get());
+      isEnding = !isStale;
+      isStale = true;
+      try {
+        ender.orElseThrow().end(holder.guest(), holder.process()::signal);
+        log.warn("the stale copy of %s was ended, because %s".formatted(holder.guest(), proof));
+      } catch (LeaseFailure e) {
+        problem = Optional.empty();
+        whyPaused =
+            Optional.of(
+                "this copy is stale, because %s. The daemon keeps trying to end it: %s. %s"
+                    .formatted(proof, e.message(), OldCopy.lastResort(holder.guest())));
+      } finally {
+        isEnding = false;
+      }
+      return true;
+    }
+
+    /** Whether the last attempt to resume or end the guest is long enough ago; notes a new one. */
+    private boolean mayCallLibvirt() {
+      long now = world.clock().bootNanos();
+      if (calledAt.filter(at -> now - at < CALL_RETRY.toNanos()).isPresent()) {
+        return false;
+      }
+      calledAt = Optional.of(now);
+      return true;
+    }
+
     private void resumeIfSafe(GuestHolder.Outcome outcome) {
       if (!outcome.failures().isEmpty()) {
         whyPaused = Optional.of(outcome.failures().getFirst().message());
@@ -234,10 +292,7 @@ final class GuestFollower implements AutoCloseable {
       }
       try {
         holder.requireResumable();
-        long now = world.clock().bootNanos();
-        boolean isDue = resumedAt.filter(at -> now - at < RESUME_RETRY.toNanos()).isEmpty();
-        if (isDue && resumer.isPresent()) {
-          resumedAt = Optional.of(now);
+        if (resumer.isPresent() && mayCallLibvirt()) {
           resumer.orElseThrow().resume(holder.guest());
           log.warn(holder.guest() + " was paused for lack of its leases, and has been resumed");
         }
@@ -291,6 +346,9 @@ final class GuestFollower implements AutoCloseable {
     }
 
     Stream<LeaseProblem> problems() {
+      if (isEnding) {
+        return Stream.empty();
+      }
       return Stream.of(
               problem, holder.limitation().map(this::limited), whyPaused.map(this::notResumed))
           .flatMap(Optional::stream);

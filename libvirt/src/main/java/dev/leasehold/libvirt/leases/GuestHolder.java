@@ -254,8 +254,7 @@ final class GuestHolder {
     announcements.all().forEach(announced -> Planner.add(wanted, announced));
     GuestNeeds needs = new GuestNeeds(status, listed, wanted);
     pause.observe(needs);
-    if (!needs.is(Operation.MIGRATION_IN)
-        && status.filter(it -> it.reason().startsWith("post-copy")).isPresent()) {
+    if (!needs.is(Operation.MIGRATION_IN) && status.filter(DomainStatus::isPostCopy).isPresent()) {
       memory.destinationMayRun(); // It leaves no trace in the leases if it has copies of the disks.
     }
     saveMemo();
@@ -674,6 +673,35 @@ final class GuestHolder {
       GuestNeeds needs = needs(status());
       Map<Wanted, List<Need>> own = leases.plan(needs.exclusive(), Terms.of(Check.NONE, NO_WAIT));
       pause.requireResumable(needs, own.values().stream().flatMap(List::stream).toList());
+    }
+  }
+
+  /**
+   * Returns the process in which the guest has run since a migration has left this one paused. This
+   * process can then never be resumed, and the daemon ends it.
+   */
+  Optional<LastWriter> successor() throws LeaseFailure {
+    if (!memory.hasGaps()) {
+      return Optional.empty();
+    }
+    try (Turn _ = takeTurn()) {
+      // The source of a post-copy migration has memory that the running guest still needs.
+      Optional<DomainStatus> status =
+          status().filter(it -> it.isPaused() && !it.hasJob() && !it.isPostCopy());
+      // The last writer that a destination finds may be its own source.
+      if (status.isEmpty() || held.areUnknown() || migration.isHeld()) {
+        return Optional.empty();
+      }
+      for (List<Need> plan :
+          leases.plan(needs(status).exclusive(), Terms.of(Check.NONE, NO_WAIT)).values()) {
+        for (Need lease : plan) {
+          Optional<LastWriter> successor = memory.successorIn(lease);
+          if (successor.isPresent()) {
+            return successor;
+          }
+        }
+      }
+      return Optional.empty();
     }
   }
 

@@ -32,7 +32,7 @@ import java.util.stream.Collectors;
  * has the lease again, and the lease shows that no other process can have run meanwhile. With a gap
  * that stays open the memory <i>may be stale</i>, and the CPUs start only by a {@link
  * ResumeOverride}. If the lease names another last writer, the memory <i>is stale</i>, and no
- * override helps.
+ * override helps. If that writer is the same guest, the daemon ends this process.
  *
  * <p>Gaps are kept in the guest's memo. Only {@link #hasGaps} is thread-safe. The checks block on
  * storage.
@@ -308,14 +308,28 @@ final class StaleMemory {
       throw new LeaseFailure(
           LeaseFailure.Kind.BUSY,
           ("%s was in use by %s, while guest %s was paused here without its lease: the memory state"
-                  + " of this copy is stale, and would damage the disk. End it with kill -9 %s, and"
-                  + " not with virsh destroy, which lets QEMU write to the disk")
+                  + " of this copy is stale, and would damage the disk. Neither destroy nor kill"
+                  + " it, but run on the host of this copy: %s")
               .formatted(
                   lease.described(),
                   DiskHistory.describe(other.get()),
                   held.guest().name(),
-                  process.pid()));
+                  OldCopy.command(held.guest().name())));
     }
+  }
+
+  /**
+   * Returns the process in which the guest has run since this process had its lease in a migration,
+   * if the lease names one. The proof compares no clocks.
+   */
+  Optional<LastWriter> successorIn(Need lease) throws LeaseFailure {
+    if (!gaps.containsKey(keyOf(lease.id()))) {
+      return Optional.empty();
+    }
+    return history
+        .read(lease)
+        .filter(it -> it.guest().equals(held.guest().uuid()))
+        .filter(it -> !history.isOwn(it) && isLater(it, lease));
   }
 
   private boolean isLater(LastWriter writer, Need lease) {

@@ -118,11 +118,11 @@ final class UnwantedPause {
             .status()
             .filter(this::isLeftPaused)
             .orElseThrow(() -> LeaseFailure.unavailable("its state has changed"));
-    if (status.reason().startsWith("post-copy")) {
+    if (status.isPostCopy()) {
       throw LeaseFailure.unavailable(
           "its post-copy migration has failed, so do not resume it. Repeat virsh migrate with"
-              + " --postcopy-resume, or discard its memory: end it on both hosts with kill -9, and"
-              + " start it again");
+              + " --postcopy-resume, or discard its memory: end it with kill -9, first on the"
+              + " source and then on the destination, and start it again");
     }
     for (Need lease : own) {
       if (!held.holds(lease.id(), HoldMode.EXCLUSIVE)) {

@@ -7,7 +7,7 @@ import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
-import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.libvirt.leases.OldCopy;
 import dev.leasehold.report.LossReport;
 import dev.leasehold.report.StoreText;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
@@ -277,15 +277,15 @@ public record HostStanding(
   /**
    * Advice for a guest that libvirt's sanlock plugin has paused because its leases were lost. That
    * plugin resumes a guest even if it has run on another host since (docs/spec/libvirt-sanlock.md).
-   * So the guest must get SIGKILL: on "virsh destroy" a paused QEMU still writes to its images.
+   * So it must be ended as an {@link OldCopy}.
    *
    * @param guest the guest's name for virsh
    */
   public static String endPaused(String guest) {
     return ("a resume or a virsh destroy would damage disks that another host has used since; to"
-            + " discard the paused guest's memory, as a power cut would, run on this host: kill -9"
-            + " $(cat %s). Then start the guest again, unless it runs elsewhere")
-        .formatted(ShellWord.of("/run/libvirt/qemu/" + guest + ".pid"));
+            + " discard the paused guest's memory, as a power cut would, run on this host: %s."
+            + " Then start the guest again, unless it runs elsewhere")
+        .formatted(OldCopy.command(guest));
   }
 
   private static Problem stopped(StopOutcome fate, HolderNames guests, Instant at, Instant now) {

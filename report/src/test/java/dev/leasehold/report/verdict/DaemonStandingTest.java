@@ -159,7 +159,7 @@ class DaemonStandingTest {
     assertThat(ProblemText.confirmFenced("kvm7", 9)).endsWith(": leasehold fenced kvm7");
     assertThat(ProblemText.confirmFenced("kvm7; reboot", 9)).endsWith(": leasehold fenced 9");
     assertThat(HostStanding.endPaused("$(reboot)"))
-        .contains("kill -9 $(cat '/run/libvirt/qemu/$(reboot).pid')");
+        .contains("leasehold guests '$(reboot)' --end-copy");
   }
 
   /** Where libvirt's plugin or VDSM does all of it. */

@@ -87,7 +87,7 @@ class StatusDangerTest {
       Files.write(box.lockspace(), lockspace, StandardOpenOption.WRITE);
       status(box, "protected, but guest web1 is paused since ");
       assertThat(pollFor(box, "guest web1 is paused since ", "status", "--no-wait").out())
-          .contains("kill -9 $(cat /run/libvirt/qemu/GUEST.pid)")
+          .contains("leasehold guests GUEST --end-copy")
           .doesNotContain("virsh resume");
       pollFor(box, "guest web1 is paused since ", "why", "web1");
     }

@@ -106,6 +106,14 @@ public record RpcError(int code, int domain, String prefix, String text, int err
     return prefix + text;
   }
 
+  /** Returns the message of an error that libvirt has encoded. */
+  public static String messageIn(byte[] payload) throws XdrException {
+    XdrReader error = new XdrReader(payload);
+    int code = error.number();
+    int _ = error.number();
+    return error.number() == PRESENT ? shortened(error.text()) : "error " + code + " of libvirt";
+  }
+
   /** The XDR encoding of this error. */
   public byte[] encode() {
     return new XdrWriter()

@@ -14,6 +14,7 @@ enum GuestState {
   SENDING_SUSPENDED("paused", "user", "async='migration out' phase='perform3' asyncStarted='4'"),
   SWITCHING_OVER("paused", "migration", "async='migration out' phase='perform3' asyncStarted='4'"),
   POST_COPY("paused", "post-copy", "async='migration out' phase='perform3_done' asyncStarted='4'"),
+  POST_COPY_FAILED("paused", "post-copy failed", ""),
   SENDING_FAILED(
       "paused", "migration", "async='migration out' phase='confirm3_cancelled' asyncStarted='4'"),
   /** The source of a failed migration that was not resumed, or a guest that was restored paused. */

@@ -21,6 +21,7 @@ import static dev.leasehold.libvirt.virtlockd.server.GuestState.SWITCHING_OVER;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.engine.LeaseSession;
 import dev.leasehold.engine.holder.HolderLabel;
@@ -81,11 +82,19 @@ class LeasesOfProcessesTest {
   /** The names of the guests that the first host has asked libvirt to resume. */
   private final List<String> resumed = new CopyOnWriteArrayList<>();
 
+  /** The processes that the first host has asked libvirt to end, which libvirt has refused. */
+  private final List<Guest> toEnd = new CopyOnWriteArrayList<>();
+
   @BeforeAll
   void threeHosts() throws IOException {
     Path leases = Files.createDirectory(directory.resolve("leases"));
     one = host(1, leases);
     one.leases.resumeBy(guest -> resumed.add(guest.name()));
+    one.leases.endCopiesBy(
+        (guest, _) -> {
+          toEnd.add(guest);
+          throw LeaseFailure.unavailable("it has snapshots");
+        });
     override = new ResumeOverride(directory.resolve("state"), one.world.processes());
     one.leases.overrideBy(override);
     two = host(2, leases);
@@ -639,7 +648,7 @@ class LeasesOfProcessesTest {
     override.grant(source.guest(), one.world.processes().self());
     assertThat(source.is(SUSPENDED, disk).acquire(disk))
         .as("no override helps against a proof")
-        .contains("is stale, and would damage the disk", "kill -9 " + source.process().pid());
+        .contains("is stale, and would damage the disk", "leasehold guests postcopy --end-copy");
   }
 
   /** A host with libvirt's sanlock plugin takes no migration lease, and needs the lease free. */
@@ -705,6 +714,52 @@ class LeasesOfProcessesTest {
     source.is(RUNNING, disk).release(disk);
     assertThat(source.is(SUSPENDED, disk).acquire(disk)).as("a later pause").isEqualTo(GRANTED);
     assertThat(resumed).doesNotContain("forced");
+    assertThat(toEnd).as("a doubt is no proof").doesNotContain(source.guest());
+  }
+
+  /** Returns a source whose guest runs on the destination, while libvirt still waits for that. */
+  private Qemu sourceOfArrivedGuest(String name, String disk) throws Exception {
+    Qemu source = Qemu.on(one, name).boot(disk);
+    Qemu destination = destination(name, disk);
+    switchOver(source, disk);
+    assertThat(destination.is(RECEIVED, disk).acquire(disk)).isEqualTo(GRANTED);
+    destination.is(RUNNING, disk).awaitHolds(disk, EXCLUSIVE);
+    destination.awaitIsLastWriter(disk);
+    return source;
+  }
+
+  @Test
+  void aSourceThatIsProvablyStaleIsEndedAndARefusalOfLibvirtIsReported() throws Exception {
+    String disk = "/srv/cut";
+    Qemu source = sourceOfArrivedGuest("cut", disk).is(LEFT_PAUSED, disk);
+    eventually(
+        "(?s).*NOT_RESUMED cut: [^;]*; this copy is stale, because it was continued by guest cut"
+            + " [^;]*it has snapshots[^;]*suspend the guest.*",
+        this::problems);
+    assertThat(toEnd).contains(source.guest());
+    source.end();
+  }
+
+  @Test
+  void theSourceOfAFailedPostCopyMigrationIsNotEndedBecauseTheGuestNeedsItsMemory()
+      throws Exception {
+    String disk = "/srv/split";
+    Qemu source = sourceOfArrivedGuest("split", disk).is(GuestState.POST_COPY_FAILED, disk);
+    eventually(".*LACKS_LEASE split: .*", this::problems);
+    assertThat(toEnd).doesNotContain(source.guest());
+    source.end();
+  }
+
+  @Test
+  void aSourceWhoseDiskAnotherGuestHasUsedIsLeftToTheAdministrator() throws Exception {
+    String disk = "/srv/robbed";
+    Qemu source = Qemu.on(one, "robbed").boot(disk);
+    switchOver(source, disk);
+    Qemu.on(two, "robber").boot(disk).awaitIsLastWriter(disk);
+    source.is(LEFT_PAUSED, disk);
+    eventually(".*NOT_RESUMED robbed: .*leasehold guests robbed --end-copy.*", this::problems);
+    assertThat(toEnd).doesNotContain(source.guest());
+    source.end();
   }
 
   @Test

@@ -8,6 +8,7 @@ import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -124,9 +125,47 @@ class SameDataLabTest {
     lab.startSoon("b", "alone");
   }
 
+  /** After any other end than a migration, libvirt would give the image to root. */
+  @Test
+  @Order(5)
+  void theCopyThatACutMigrationLeavesIsEndedAndTheImageKeepsItsOwner() throws Exception {
+    String disk = day.guest("cut");
+    lab.virsh("b", "undefine", "cut").succeeded(); // It has another UUID there.
+    day.start("a", "cut");
+    String owner = lab.sh("a", "stat -c %U " + disk);
+    assertThat(owner).doesNotContain("root");
+
+    migrateWithoutAnswer("a", "b", "cut");
+    lab.awaitLog("a", "the stale copy of guest cut");
+    day.awaitWrites("b", "cut");
+
+    // A guest that arrives suspended has not run, so only a person ends its source.
+    lab.virsh("b", "suspend", "cut").succeeded();
+    migrateWithoutAnswer("b", "a", "cut");
+    lab.leasehold("b", "guests", "cut", "--end-copy").succeeded();
+    assertThat(lab.virsh("b", "list", "--name").output()).doesNotContain("cut");
+    lab.virsh("a", "resume", "cut").succeeded();
+    day.awaitWrites("a", "cut");
+    assertThat(lab.leasehold("a", "guests", "cut", "--end-copy").failed().output())
+        .contains("no guest with the name cut is paused");
+    assertThat(lab.sh("a", "stat -c %U " + disk)).isEqualTo(owner);
+  }
+
+  private void migrateWithoutAnswer(String from, String to, String guest) {
+    Path relay = Path.of(System.getProperty("leasehold.root"), "testing/lab/lose-answer");
+    String script =
+        """
+        printf '#!/bin/sh\\nLIBVIRT_SOCKET=%s exec perl %s\\n' >/run/relay && chmod 755 /run/relay &&
+        ! virsh migrate --live --unsafe %s 'qemu+ext:///system?command=/run/relay' \\
+          --migrateuri unix://%s/sockets/%s-%s
+        """;
+    Path socket = lab.file(to, "/run/libvirt/libvirt-sock");
+    lab.sh(from, script.formatted(socket, relay, guest, lab.leases().getParent(), guest, to));
+  }
+
   /** Its definition on the other host has the image from before the snapshot. */
   @Test
-  @Order(5) // This test leaves host a without a daemon.
+  @Order(6) // This test leaves host a without a daemon.
   void anOlderDefinitionIsNotStartedAndNobodyAdvisesTo() throws Exception {
     String older = day.guest("snap");
     String newer = older.replace(".raw", ".qcow2");

@@ -409,6 +409,7 @@ public final class Scenario implements World.Driver {
       case "record is damaged" -> world.records().damage(guest.uuid());
       case "source is left paused" -> sourceOf(guest).halt(Optional.of(Halt.NOT_RESUMED));
       case "source is killed" -> sourceOf(guest).end(End.CRASHED);
+      case "source is ended as stale" -> sourceOf(guest).end(End.MIGRATED);
       case "record is copied" -> world.records().copy(guest.uuid());
       case "record is put back" -> world.records().putBack(guest.uuid());
       case "record is removed" -> world.records().remove(guest.uuid());
@@ -449,6 +450,7 @@ public final class Scenario implements World.Driver {
       case "libvirt delays starts" -> faults.get().add(SimLibvirt.Fault.DELAYS_STARTS);
       case "libvirt is overloaded" -> faults.get().add(SimLibvirt.Fault.OVERLOADED);
       case "libvirt spoils status files" -> faults.get().add(SimLibvirt.Fault.SPOILS_STATUS);
+      case "libvirt loses answers" -> faults.get().add(SimLibvirt.Fault.LOSES_ANSWERS);
       case "libvirt works" -> faults.get().clear();
       case "loses its firmware files" -> world.guests().forEach(host.files()::removeFirmware);
       default -> throw new IllegalArgumentException("a host cannot: " + what);

@@ -93,7 +93,9 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     /** A restart takes minutes, and is killed if the daemon gives it up before. */
     OVERLOADED,
     /** A start hangs before it has a process, and continues when this fault ends. */
-    DELAYS_STARTS
+    DELAYS_STARTS,
+    /** The source of a migration misses this destination's answer, and stays paused. */
+    LOSES_ANSWERS
   }
 
   /** The steps of a migration after which a scenario can have it stand still. */

@@ -9,6 +9,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.libvirt.client.DomainState;
+import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.Guest;
@@ -226,6 +227,11 @@ final class SimMoves implements GuestMoves {
           throw new IOException("network lan is not active");
         }
         boolean isPersistent = host.files().defined(source.guest().uuid()).isPresent();
+        if (target.libvirt().faults().contains(SimLibvirt.Fault.LOSES_ANSWERS)) {
+          target.libvirt().receive(source, isPersistent, SimLibvirt.MigrationStep.SHARE);
+          source.halt(Optional.of(Halt.NOT_RESUMED));
+          return;
+        }
         target.libvirt().receive(source, isPersistent, SimLibvirt.MigrationStep.END);
         hasSucceeded = true;
         world.driver().reaches(Step.ARRIVAL, target.host(), source.guest());

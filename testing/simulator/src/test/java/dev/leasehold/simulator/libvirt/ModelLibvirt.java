@@ -21,6 +21,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntPredicate;
 
 /**
  * The simulator's side of the port: a libvirt with one guest, which sends the events and keeps the
@@ -330,6 +331,11 @@ final class ModelLibvirt implements Libvirt {
   @Override
   public void destroy(UUID guest) {
     throw new UnsupportedOperationException("the watch of guests destroys none");
+  }
+
+  @Override
+  public void endCopy(Guest guest, IntPredicate signal) {
+    throw new UnsupportedOperationException("the watch of guests ends no copy");
   }
 
   @Override
