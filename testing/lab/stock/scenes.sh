@@ -14,7 +14,8 @@ gate=(
   slow-drain+slow-failover
   restarts
   upgrade
-  stale-copy+frozen-daemon+rollback
+  frozen-daemon+rollback
+  stale-copy
   late-write@plain
   hardware-watchdog
 )
@@ -729,6 +730,7 @@ scene_stale_copy() { # Two migrations lose the destination's answer. The daemon 
   await_offers
   migrate_without_answer db2 kvm2 kvm1
   await_end_of_copy db2 kvm2
+  [ -z "$(defined kvm2)" ] || fail 'db2 is still defined on kvm2'
   on kvm2 "journalctl -u leasehold | grep 'the stale copy of .*db2.* was ended'" || fail 'no stale copy was left, so this scene proves nothing'
   await_output kvm1 'virsh snapshot-current db2 --name' before-cut 60
   on kvm1 virsh snapshot-delete db2 before-cut --metadata

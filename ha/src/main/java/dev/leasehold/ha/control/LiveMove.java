@@ -76,6 +76,9 @@ final class LiveMove extends MoveAttempt {
   private Optional<MoveCause> failure = Optional.empty();
   private boolean isFailureTemporary;
 
+  /** How many exclusive leases the guest had before the migration. */
+  private int leasesBefore;
+
   /**
    * @param own the record of the process that is to migrate, if that process has one
    */
@@ -90,6 +93,7 @@ final class LiveMove extends MoveAttempt {
         definitionOf(move)
             .filter(_ -> own.isPresent() || !move.moves().isDefinedOn(move.uuid, plan.host())));
     this.record = own;
+    this.leasesBefore = move.ports.leasesOf(process.guest().pid()).size();
     this.overcommitment = plan.warning();
   }
 
@@ -328,16 +332,11 @@ final class LiveMove extends MoveAttempt {
             "libvirt to end the migration of " + name,
             LIBVIRT_STEP,
             () -> move.process().filter(GuestProcess::migrates).isEmpty());
-    // libvirt leaves the source paused if it has missed the destination's answer. The daemon ends
-    // that copy once the guest has provably run there, which libvirt permits only while the
-    // snapshots are parked. Or it resumes the guest, once that has provably not happened.
+    // The snapshots stay parked meanwhile, because libvirt ends no stale copy that has any.
     boolean _ =
         !hasBegun()
-            || wasPaused
             || move.await(
-                "the leases to show where " + name + " runs",
-                DESTINATION_STEP,
-                () -> move.process().filter(GuestProcess::isPaused).isEmpty());
+                "the leases to show where " + name + " runs", DESTINATION_STEP, this::isDecided);
     move.release();
     Optional<GuestProcess> process = move.process();
     if (process.isEmpty()) {
@@ -351,11 +350,29 @@ final class LiveMove extends MoveAttempt {
         isDestinationDrained() ? Optional.of(MoveCause.Code.TARGET_DRAINED.of(host)) : failure;
     cause.ifPresent(it -> move.noteFailure(host, it, isFailureTemporary));
     // After a further migration, the guest would stay paused as if a person had suspended it.
-    if (process.get().migrates() || (process.get().isPaused() && !wasPaused)) {
+    if (process.get().migrates()
+        || (process.get().isPaused() && (!wasPaused || lacksLeases(process.get())))) {
       MoveCause cutOff = MoveCause.Code.MIGRATION_CUT_OFF.of(host);
       return end(Code.LEFT_PAUSED.of(name).because(cause.orElse(cutOff)));
     }
     return Phase.ENDED;
+  }
+
+  /**
+   * Whether it is clear which host has the guest. libvirt leaves the source paused if it has missed
+   * the destination's answer. The daemon then ends that process or resumes it, as soon as the
+   * leases prove which is right. It does neither for a guest that was suspended.
+   */
+  private boolean isDecided() throws IOException {
+    Optional<GuestProcess> process = move.process();
+    if (process.isEmpty() || process.get().isRunning()) {
+      return true;
+    }
+    return wasPaused && (!lacksLeases(process.get()) || isRecordedOnDestination());
+  }
+
+  private boolean lacksLeases(GuestProcess process) {
+    return move.ports.leasesOf(process.guest().pid()).size() < leasesBefore;
   }
 
   private boolean isRecordedOnDestination() throws IOException {
