@@ -125,15 +125,16 @@ class SameDataLabTest {
     lab.startSoon("b", "alone");
   }
 
-  /** After any other end than a migration, libvirt would give the image to root. */
+  /**
+   * The scene "stale-copy" of the stock lab checks the image's owner, because libvirt does not know
+   * that the images of this lab are shared.
+   */
   @Test
   @Order(5)
-  void theCopyThatACutMigrationLeavesIsEndedAndTheImageKeepsItsOwner() throws Exception {
-    String disk = day.guest("cut");
+  void theCopyThatACutMigrationLeavesIsEnded() throws Exception {
+    String _ = day.guest("cut");
     lab.virsh("b", "undefine", "cut").succeeded(); // It has another UUID there.
     day.start("a", "cut");
-    String owner = lab.sh("a", "stat -c %U " + disk);
-    assertThat(owner).doesNotContain("root");
 
     migrateWithoutAnswer("a", "b", "cut");
     lab.awaitLog("a", "the stale copy of guest cut");
@@ -148,7 +149,6 @@ class SameDataLabTest {
     day.awaitWrites("a", "cut");
     assertThat(lab.leasehold("a", "guests", "cut", "--end-copy").failed().output())
         .contains("no guest with the name cut is paused");
-    assertThat(lab.sh("a", "stat -c %U " + disk)).isEqualTo(owner);
   }
 
   private void migrateWithoutAnswer(String from, String to, String guest) {
