@@ -22,8 +22,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
- * Two hosts come back after a late NAS, a rollback and a new NAS. The tests tell one story, and
- * each builds on the one before.
+ * Two hosts come back after a late NAS, a restore over existing files, a rollback and a new NAS.
+ * The tests tell one story, and each builds on the one before.
  */
 @NeedsRoot
 @Order(1) // This class takes long, so it begins first.
@@ -36,6 +36,9 @@ class SiteRecoveryTest {
       "leasehold setup --yes --accept shared --accept watchdog --no-watchdog /srv/nas/leases";
   private static final String LOCAL = "/var/lib/libvirt/images";
   private static final String VARIABLES = "/var/lib/libvirt/qemu/nvram/web_VARS.fd";
+  private static final String MIXED =
+      "web STAYS DOWN until you start it by hand, because its overlay /srv/nas/web.overlay is from"
+          + " after the backup";
   private static final String JOINED = "sanlock client gets | grep -x 's [^ ]* *'";
 
   private DebianHost kvm1;
@@ -130,9 +133,8 @@ class SiteRecoveryTest {
 
   @Test
   @Order(3)
-  void afterARollbackAGuestGetsTheDefinitionAndTheVariablesOfItsDisk() throws Exception {
+  void aBackupThatIsCopiedOverLaterFilesStartsNoGuestOnAMixOfTwoTimes() throws Exception {
     restartWebWithVariables("old");
-    kvm1.ok("touch /srv/nas/web.qcow2");
     kvm1.until("rm -rf /mnt/share/snapshot && cp -a /srv/nas /mnt/share/snapshot");
     kvm1.ok("virsh snapshot-create-as web overlay --disk-only");
     restartWebWithVariables("new");
@@ -143,19 +145,46 @@ class SiteRecoveryTest {
       String sum = "cat /var/lib/leasehold/last-seen/* | cksum";
       kvm1.until("test \"$(%s)\" != '%s'".formatted(sum, kvm1.ok(sum).strip()));
     }
-    // The lockspace keeps its inode, as in a rollback of ZFS.
-    kvm1.ok(
-        """
-        set -e; cd /mnt/share/snapshot; rm /srv/nas/web.overlay
-        mv leases/__LIBVIRT__DISKS__ ..; dd if=../__LIBVIRT__DISKS__ of=/srv/nas/leases/__LIBVIRT__DISKS__ bs=8M conv=notrunc,fsync
-        """);
+    kvm1.until("rm -rf /mnt/share/later && cp -a /srv/nas/leases/guests /mnt/share/later");
+    kvm1.ok("cp -a /mnt/share/snapshot/. /srv/nas");
     for (DebianHost host : List.of(kvm1, kvm2)) {
       host.until("leasehold status | grep ROLLED");
     }
-    // A rollback also removes the records that were written after the snapshot.
-    kvm1.ok("rm /srv/nas/leases/guests/record-* && cp -a /mnt/share/snapshot/. /srv/nas");
+    assertThat(kvm1.type(SETUP).out()).contains("was rolled back", MIXED, "is not confirmed");
 
-    assertThat(kvm1.type(SETUP).out()).contains("was rolled back", "is not confirmed");
+    // Depending on the moment of the copy, the daemons have renewed their offers and removed the
+    // restored records before they noticed the rollback. This is the most that they can have done.
+    kvm1.ok("rm /srv/nas/leases/guests/record-* && cp /mnt/share/later/* /srv/nas/leases/guests");
+    assertThat(kvm2.ok(SETUP + " --recover")).contains(MIXED, "into empty directories");
+    assertThat(kvm1.ok(SETUP + " --recover")).contains(MIXED, "This host is recovered");
+
+    kvm1.until(JOINED);
+    kvm2.until(JOINED);
+    assertThat(kvm1.type("leasehold start web || echo refused").out()).contains("refused");
+    assertThat(kvm1.ok("virsh domstate web")).contains("shut off");
+  }
+
+  @Test
+  @Order(4)
+  void afterARollbackAGuestGetsTheDefinitionAndTheVariablesOfItsDisk() throws Exception {
+    // The lockspace keeps its inode, as in a rollback of ZFS.
+    kvm1.ok(
+        """
+        set -e; cd /mnt/share/snapshot
+        mv leases/__LIBVIRT__DISKS__ ..; dd if=../__LIBVIRT__DISKS__ of=/srv/nas/leases/__LIBVIRT__DISKS__ bs=8M conv=notrunc,fsync
+        """);
+    for (DebianHost host : List.of(kvm1, kvm2)) {
+      host.until("leasehold status | grep -e --recover");
+    }
+    // A rollback also removes the records and the leases that were written after the snapshot.
+    kvm1.ok(
+        "cd /srv/nas/leases && rm guests/record-* $(ls | grep -xE '[0-9a-f]{32}') && cp -a"
+            + " /mnt/share/snapshot/leases/. .");
+    assertThat(kvm1.type(SETUP).out())
+        .as("only the leases are restored so far")
+        .contains("web STAYS DOWN", "web.overlay");
+    kvm1.ok("rm /srv/nas/web.overlay && cp -a /mnt/share/snapshot/web.qcow2 /srv/nas");
+
     assertThat(kvm1.ok(SETUP + " --recover")).contains("This host is recovered");
     assertThat(kvm1.type("virsh start web").out()).contains("waits for kvm2");
     assertThat(kvm2.type(SETUP + " --recover").out()).contains("This host is recovered");
@@ -176,7 +205,7 @@ class SiteRecoveryTest {
   }
 
   @Test
-  @Order(4)
+  @Order(5)
   void aNewNasWithoutLeasesGetsTheClustersSettingsAndGuestsStayDown() throws Exception {
     kvm1.ok("leasehold ha web off; virsh destroy web");
     kvm1.ok(

@@ -6,7 +6,6 @@ import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.store.LeaseStore;
-import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.FileTree;
@@ -192,14 +191,21 @@ final class RecoveryPart {
 
   // ---- the question ----
 
-  private String planText(HostRecovery.Steps steps) throws IOException {
+  private String planText(HostRecovery.Steps steps) {
     Plan plan = new Plan();
-    Optional<String> age =
-        steps.restoredTo().map(at -> ClockTime.of(at, HostPorts.clock().wallTime()));
-    age.ifPresent(time -> plan.note("its records are from " + time + "."));
+    String id = steps.guests().machine();
+    if (steps.damage().lockspace().isPresent()
+        && steps.examined().stream()
+            .anyMatch(it -> it.treatment(id) == RestoredGuest.Treatment.HOLD)) {
+      plan.note(
+          "a guest that stays down may have files of two times. NEVER start it on an overlay that"
+              + " is newer than the restored image below it. If you have copied the backup over"
+              + " existing files, restore it again into empty directories, and repeat this"
+              + " command. Otherwise check the guest's disks as recovery.md explains.");
+    }
     plan.announce("this host rejoins the cluster, which keeps its key and its settings");
     for (RestoredGuest guest : steps.examined()) {
-      plan.announce("guest " + guest.name() + " " + outcome(guest, steps.guests().machine()));
+      plan.announce("guest " + guest.name() + " " + outcome(guest, id));
     }
     if (!steps.examined().isEmpty()) {
       plan.announce("saved memory of these guests is put aside, and all that is replaced is kept");
@@ -231,8 +237,9 @@ final class RecoveryPart {
       return true;
     }
     terminal.print(
-        "Only you can know that this is the right storage, that its restore is complete, and that"
-            + " no host uses the former storage any more.\n");
+        "Only you can know that this is the right storage, that its images and its leases are"
+            + " completely restored from the same backup, and that no host uses the former storage"
+            + " any more.\n");
     Optional<String> answer =
         options.yes ? Optional.empty() : terminal.ask("Type \"recover\" to confirm that: ");
     if (answer.isEmpty()) {

@@ -5,18 +5,17 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.ha.control.FirmwareFiles;
 import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.libvirt.client.Virsh;
+import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.domain.SnapshotList;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -24,10 +23,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Gives this host's guests the definitions and the firmware state that match their restored disks,
@@ -46,35 +47,30 @@ public record GuestRecovery(
     Path leases,
     Optional<GuestStore> store,
     Optional<GuestStore> unchecked) {
-  /** Returns when the restored store was last written by a daemon; empty if it has no records. */
-  public Optional<Instant> restoredTo() throws IOException {
-    return unchecked.isEmpty()
-        ? Optional.empty()
-        : unchecked.get().offers().stream()
-            .map(GuestStore.Offer::at)
-            .max(Comparator.naturalOrder());
-  }
-
   /**
    * Examines all guests that have a record, or a definition with a shared disk on this host.
    *
+   * @param restored the leases of the restored store
    * @param isFinished whether the other hosts have finished the recovery while this host was off
    * @param hasOtherBackup whether this host has the definitions of another backup, from a recovery
    *     that was not finished
    */
-  public List<RestoredGuest> examine(boolean isFinished, boolean hasOtherBackup)
-      throws IOException {
+  public List<RestoredGuest> examine(
+      List<RestoredLease> restored, boolean isFinished, boolean hasOtherBackup) throws IOException {
     Map<UUID, GuestRecord> records = new HashMap<>();
+    Map<UUID, List<DomainDisk>> chains = new HashMap<>();
     Map<UUID, String> names = new HashMap<>();
     for (GuestRecord record :
         unchecked.isEmpty() ? List.<GuestRecord>of() : unchecked.get().records()) {
       if (!record.hasRun()) {
         continue; // Such a record does not say which definition matches the guest's disks.
       }
-      if (unchecked.orElseThrow().kept(record.uuid()).isEmpty()) {
+      Optional<GuestStore.RecordWithArchive> kept = unchecked.orElseThrow().kept(record.uuid());
+      if (kept.isEmpty()) {
         continue; // Its archive is damaged, so no host starts the guest by it.
       }
       records.put(record.uuid(), record);
+      chains.put(record.uuid(), chainsIn(kept.get().archive()));
       if (record.isListed() && (!isFinished || record.run().machine().equals(machine))) {
         names.put(record.uuid(), record.guest().name());
       }
@@ -84,7 +80,7 @@ public record GuestRecovery(
           .filter(it -> names.containsKey(it.uuid()) || !isLocal(name))
           .ifPresent(it -> names.put(it.uuid(), name));
     }
-    Instant restoredTo = restoredTo().orElse(Instant.EPOCH);
+    Map<UUID, List<String>> lastSeen = store.isPresent() ? store.get().lastSeenDisks() : Map.of();
     List<RestoredGuest> guests = new ArrayList<>();
     for (Map.Entry<UUID, String> guest : names.entrySet()) {
       UUID uuid = guest.getKey();
@@ -97,16 +93,22 @@ public record GuestRecovery(
               && store.isPresent()
               && store.get().record(uuid).isPresent();
       boolean isLocal = defined.isPresent() && isLocal(name);
-      guests.add(
-          new RestoredGuest(
-              uuid,
-              name,
-              record,
-              isCurrent,
-              isLocal,
-              defined,
-              modified(record, defined),
-              restoredTo));
+      List<DomainDisk> ownChains = new ArrayList<>(chains.getOrDefault(uuid, List.of()));
+      if (defined.isPresent()) {
+        GuestFiles.definitionOf(name).ifPresent(it -> ownChains.addAll(it.disks()));
+      }
+      // What this host has seen says nothing about a guest that has since run on another host.
+      boolean hasMovedOn =
+          isFinished && record.filter(it -> it.run().machine().equals(machine)).isEmpty();
+      Map<UUID, List<String>> seen = hasMovedOn ? Map.of() : lastSeen;
+      RestoredGuest.Evidence evidence =
+          new RestoredGuest.Evidence(
+              restored,
+              ownChains,
+              seen,
+              missing(record, defined, seen.getOrDefault(uuid, List.of())),
+              record.map(GuestRecovery::disksApart).orElse(Set.of()));
+      guests.add(new RestoredGuest(uuid, name, record, isCurrent, isLocal, defined, evidence));
     }
     guests.sort(Comparator.comparing(RestoredGuest::name));
     return guests;
@@ -118,36 +120,45 @@ public record GuestRecovery(
         .isPresent();
   }
 
-  private Map<String, Instant> modified(
-      Optional<GuestRecord> record, Optional<Definition.Local> defined) {
-    Map<String, Instant> times = new HashMap<>();
-    boolean isBoundElsewhere =
-        record
-            .filter(
-                it -> !it.guest().hostBinding().isEmpty() && !it.run().machine().equals(machine))
-            .isPresent();
-    List<String> images = new ArrayList<>();
+  /** Returns the disks of a guest's last run, and those of its persistent definition. */
+  private static List<DomainDisk> chainsIn(GuestArchive archive) throws IOException {
+    return Stream.of(archive.xml(GuestArchive.RUNNING), archive.xml(GuestArchive.DEFINED))
+        .flatMap(xml -> xml.flatMap(GuestFiles::parse).stream())
+        .flatMap(domain -> domain.disks().stream())
+        .toList();
+  }
+
+  private Set<String> missing(
+      Optional<GuestRecord> record, Optional<Definition.Local> defined, List<String> lastSeen) {
+    if (record
+        .filter(it -> !it.guest().hostBinding().isEmpty() && !it.run().machine().equals(machine))
+        .isPresent()) {
+      return Set.of(); // Only the guest's own host sees all its images.
+    }
+    List<String> images = new ArrayList<>(lastSeen);
     record.ifPresent(it -> images.addAll(it.guest().disks()));
     record.ifPresent(it -> images.addAll(it.guest().backingImages()));
     defined.ifPresent(it -> images.addAll(it.disks()));
-    for (String image : images) {
-      modified(image)
-          .or(() -> Optional.of(Instant.MAX).filter(_ -> isBoundElsewhere))
-          .ifPresent(at -> times.put(image, at));
-    }
-    return times;
+    return images.stream()
+        .filter(it -> isFile(it) && !DomainDisk.mayExist(it))
+        .collect(Collectors.toSet());
   }
 
-  private static Optional<Instant> modified(String image) {
-    if (!image.startsWith("/") || image.startsWith("/dev/")) {
-      return Optional.of(Instant.MAX);
-    }
-    try {
-      BasicFileAttributes file = Files.readAttributes(Path.of(image), BasicFileAttributes.class);
-      return Optional.of(file.isRegularFile() ? file.lastModifiedTime().toInstant() : Instant.MAX);
-    } catch (IOException e) {
-      return Optional.of(Instant.MAX).filter(_ -> !(e instanceof NoSuchFileException));
-    }
+  /** See {@link RestoredGuest.Evidence#apart}. */
+  private static Set<String> disksApart(GuestRecord record) {
+    List<String> elsewhere =
+        record.guest().identities().stream()
+            .filter(it -> !it.withLeases())
+            .map(DiskIdentity::path)
+            .toList();
+    return record.guest().disks().stream()
+        .filter(it -> !isFile(it) || elsewhere.contains(it))
+        .collect(Collectors.toSet());
+  }
+
+  /** Whether an image is neither a network disk nor a device, which may just be inactive here. */
+  private static boolean isFile(String image) {
+    return image.startsWith("/") && !image.startsWith("/dev/");
   }
 
   /**
@@ -166,7 +177,11 @@ public record GuestRecovery(
     }
     switch (guest.treatment(machine)) {
       case KEEP -> {}
-      case RESTORE -> restore(guest, libvirt, now, log);
+      case RESTORE -> {
+        restore(guest, libvirt, now, log);
+        // An earlier recovery may have held the guest back, before the backup was restored again.
+        new HeldGuests(state).release(guest.uuid());
+      }
       case GIVE_BACK ->
           new OldDefinitions(libvirt, state)
               .undefine(guest.uuid(), guest.defined().orElseThrow(), now);

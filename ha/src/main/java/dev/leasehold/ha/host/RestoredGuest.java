@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.host;
 
+import dev.leasehold.cluster.LeaseVersion;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestRecord;
-import java.time.Duration;
-import java.time.Instant;
+import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.libvirt.domain.DomainDisk;
+import dev.leasehold.ondisk.LastWriter;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -15,13 +18,20 @@ import java.util.stream.Stream;
 /**
  * Decides what one host does with one guest after the lease store was restored. Does no I/O.
  *
+ * <p>A restore can mix two times in two ways, and no clock is needed to notice either:
+ *
+ * <ul>
+ *   <li>A backup that is copied over existing files replaces the images and the leases that it has,
+ *       and leaves later records and later overlays beside them. The restored leases then lack
+ *       something that the record or the lease of the overlay knows.
+ *   <li>If the records go back and some images do not, this host has seen a later record, and the
+ *       disks of that record still exist.
+ * </ul>
+ *
  * @param record the guest's record in the restored store
  * @param isCurrent whether this host has never seen a newer record
  * @param isLocal whether the guest has only local disks by now
  * @param defined this host's definition of the guest
- * @param modified when each image of the record and of that definition was last written. An image
- *     that is missing is left out, and one that is no file has {@link Instant#MAX}
- * @param restoredTo the time of the restored store
  */
 public record RestoredGuest(
     UUID uuid,
@@ -30,10 +40,27 @@ public record RestoredGuest(
     boolean isCurrent,
     boolean isLocal,
     Optional<Definition.Local> defined,
-    Map<String, Instant> modified,
-    Instant restoredTo) {
-  /** Hosts write their offers once a minute, and the file server has a clock of its own. */
-  private static final Duration TOLERANCE = Duration.ofMinutes(3);
+    Evidence evidence) {
+
+  /**
+   * What the record of the guest is compared with.
+   *
+   * @param leases all leases of the restored store
+   * @param chains the guest's disks with their backing files, as its record's archive and this
+   *     host's definition list them
+   * @param lastSeen the disks of each guest of the cluster, by the newest record that this host has
+   *     ever seen of that guest
+   * @param missing the images of the record, of this host's definition and of {@code lastSeen} that
+   *     are known not to exist
+   * @param apart the disks of the record that are no files on the storage of the lease store, so
+   *     that no snapshot has both them and the record
+   */
+  public record Evidence(
+      List<RestoredLease> leases,
+      List<DomainDisk> chains,
+      Map<UUID, List<String>> lastSeen,
+      Set<String> missing,
+      Set<String> apart) {}
 
   /** What a host does with a guest. */
   public enum Treatment {
@@ -69,49 +96,112 @@ public record RestoredGuest(
 
   /** Says why the record may not match the guest's disks. */
   public Optional<String> doubt() {
+    Optional<String> overlay = overlayOnEarlierImage();
+    if (overlay.isPresent()) {
+      return overlay;
+    }
     if (isLocal || record.filter(GuestRecord::isListed).isEmpty()) {
       return Optional.of("no record says which definition matches its disks");
     }
     GuestRecord known = record.get();
-    List<String> disks = known.guest().disks();
-    List<String> images =
-        Stream.concat(disks.stream(), known.guest().backingImages().stream()).toList();
+    Optional<String> doubt = doubtOfAnyRecord(known);
+    return doubt.isPresent() || isCurrent ? doubt : doubtOfEarlierRecord(known);
+  }
+
+  /**
+   * Finds an overlay that the guest has written to, although the lease of an image below it has
+   * never heard of that overlay. A running guest notes its overlay in the leases of all images that
+   * it has left ({@link LastWriter#overlay}), so that lease and its image are from an earlier time.
+   */
+  private Optional<String> overlayOnEarlierImage() {
+    List<String> known = evidence.chains().stream().flatMap(RestoredGuest::fromTheTop).toList();
+    for (DomainDisk chain : evidence.chains()) {
+      List<String> used = fromTheTop(chain).filter(it -> ownUseOf(it).isPresent()).toList();
+      for (String below : used.stream().skip(1).toList()) {
+        if (!known.contains(ownUseOf(below).orElseThrow().overlay())) {
+          return Optional.of(
+              "its overlay %s is from after the backup, and does not fit the restored %s"
+                  .formatted(used.getFirst(), below));
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
+  private static Stream<String> fromTheTop(DomainDisk chain) {
+    return Stream.concat(Stream.of(chain.path()), chain.backing().stream());
+  }
+
+  /** Returns the last writer of an image, if that is this guest. */
+  private Optional<LastWriter> ownUseOf(String image) {
+    return evidence.leases().stream()
+        .filter(it -> it.disk().equals(image))
+        .flatMap(it -> it.writer().stream())
+        .filter(it -> it.guest().equals(uuid))
+        .findFirst();
+  }
+
+  private Optional<String> doubtOfAnyRecord(GuestRecord known) {
     if (known.guest().unfitReason().isPresent()
         || (known.wantsFailover() && !known.isConsistent())) {
       return Optional.of("its disks were changing during the backup");
     }
-    // A restore that keeps other files leaves the later records in place, and they then count.
-    if (restoredTo.isAfter(Instant.EPOCH)
-        && Stream.of(known.run().disksSince(), known.firmwareVersion().until())
-            .anyMatch(restoredTo.plus(TOLERANCE)::isBefore)) {
-      return Optional.of("its record is newer than the rest of the restored lease store");
+    for (RecordedLease lease : known.leases()) {
+      if (restoredVersionOf(lease).filter(it -> isBefore(it, lease, known.run())).isPresent()) {
+        return Optional.of(
+            "its record is from after the backup of its disk %s".formatted(lease.disk()));
+      }
     }
-    if (!isCurrent && !known.guest().hostBinding().isEmpty()) {
-      return Optional.of("it also uses a disk or a device of its host, which was not restored");
-    }
-    Optional<String> missing =
-        first(images, it -> !modified.containsKey(it), "its image %s is missing");
-    if (missing.isPresent()) {
-      return missing;
-    }
-    if (!disks.isEmpty()
-        && disks.stream()
-            .allMatch(it -> modifiedAt(it).isBefore(known.run().disksSince().minus(TOLERANCE)))) {
-      return Optional.of("its disks are older than its record");
-    }
-    List<String> here = defined.map(Definition.Local::disks).orElse(List.of());
-    List<String> all = Stream.concat(images.stream(), here.stream()).toList();
-    List<String> former = known.guest().formerDisks();
-    Predicate<String> isNewer = it -> modifiedAt(it).isAfter(restoredTo.plus(TOLERANCE));
-    Predicate<String> isUnknown =
-        it -> modified.containsKey(it) && !images.contains(it) && !former.contains(it);
-    return first(all, isNewer, "its image %s may be newer than its record")
-        .or(() -> first(here, isUnknown, "its record does not know its image %s"))
-        .filter(_ -> !isCurrent);
+    return first(imagesOf(known), evidence.missing()::contains, "its image %s is missing");
   }
 
-  private Instant modifiedAt(String image) {
-    return modified.getOrDefault(image, Instant.MIN);
+  private Optional<LeaseVersion> restoredVersionOf(RecordedLease lease) {
+    return evidence.leases().stream()
+        .filter(it -> it.name().equals(lease.name()))
+        .findFirst()
+        .flatMap(RestoredLease::version);
+  }
+
+  /** Whether a lease lacks the start of the recorded run, or the release after its stop. */
+  private static boolean isBefore(
+      LeaseVersion restored, RecordedLease recorded, GuestRecord.Run run) {
+    return restored.lver() < recorded.lver()
+        || (restored.lver() == recorded.lver()
+            && run.end() == GuestRecord.End.ON_PURPOSE
+            && !restored.free());
+  }
+
+  /** Says why the guest's disks may not have gone back in time together with its record. */
+  private Optional<String> doubtOfEarlierRecord(GuestRecord known) {
+    if (!known.guest().hostBinding().isEmpty()) {
+      return Optional.of("it also uses a disk or a device of its host, which was not restored");
+    }
+    List<String> disks = known.guest().disks();
+    List<String> images = imagesOf(known);
+    List<String> here = defined.map(Definition.Local::disks).orElse(List.of());
+    List<String> last = evidence.lastSeen().getOrDefault(uuid, List.of());
+    List<String> added = last.stream().filter(it -> !disks.contains(it)).toList();
+    Predicate<String> exists = it -> !evidence.missing().contains(it);
+    Predicate<String> isUnknown =
+        it -> !images.contains(it) && !known.guest().formerDisks().contains(it);
+    return first(
+            disks,
+            evidence.apart()::contains,
+            "its disk %s is on another storage than its record, and may be of another time")
+        .or(() -> first(added, exists, "it has used %s after the backup, which still exists"))
+        .or(() -> first(here, exists.and(isUnknown), "its record does not know its image %s"))
+        .or(() -> first(disks, this::wasGivenAway, "another guest has had its disk %s since"));
+  }
+
+  /** Whether the newest record of another guest had a disk that this guest's newest one lacked. */
+  private boolean wasGivenAway(String disk) {
+    return !evidence.lastSeen().getOrDefault(uuid, List.of()).contains(disk)
+        && evidence.lastSeen().values().stream().anyMatch(it -> it.contains(disk));
+  }
+
+  private static List<String> imagesOf(GuestRecord record) {
+    return Stream.concat(record.guest().disks().stream(), record.guest().backingImages().stream())
+        .toList();
   }
 
   private static Optional<String> first(

@@ -15,6 +15,7 @@ import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.cluster.store.LockspaceSnapshot;
 import dev.leasehold.ha.host.GuestRecovery;
 import dev.leasehold.ha.host.RestoredGuest;
+import dev.leasehold.ha.host.RestoredLease;
 import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ondisk.HostNames;
@@ -24,7 +25,6 @@ import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -80,13 +80,6 @@ public final class HostRecovery {
     /** Returns the hosts that the recovery awaits after these steps. */
     public List<String> awaited() {
       return hosts.stream().filter(it -> !done.contains(it)).toList();
-    }
-
-    /**
-     * Returns the time of the restored records; empty if there are none, or they are in use again.
-     */
-    public Optional<Instant> restoredTo() throws IOException {
-      return guests.restoredTo().filter(_ -> !damage.isFinished());
     }
   }
 
@@ -225,12 +218,13 @@ public final class HostRecovery {
                 .map(GuestStore::ignoringOtherHosts)
                 .filter(_ -> found.isPresent()));
     boolean hasOtherBackup = known.isUnusedSinceRecovery() && !known.identity().equals(identity);
+    List<RestoredLease> leases = found.isPresent() ? RestoredLease.allIn(store) : List.of();
     return new Steps(
         damage,
         cluster,
         records,
         guests,
-        guests.examine(damage.isFinished(), hasOtherBackup),
+        guests.examine(leases, damage.isFinished(), hasOtherBackup),
         damage.begun().map(Recovery::awaited).orElseGet(() -> formerHosts(found)),
         Stream.concat(ownNames().stream(), off.stream()).toList());
   }

@@ -279,6 +279,14 @@ public final class GuestStore implements GuestRecords {
     }
   }
 
+  /**
+   * Returns the disks of each guest by the newest record that this host has seen of it, even if a
+   * restore has removed that record from the storage.
+   */
+  public Map<UUID, List<String>> lastSeenDisks() throws IOException {
+    return serials.disksOfGuests(files());
+  }
+
   /** Makes this store accept records of guests of which other hosts have seen newer ones. */
   public GuestStore ignoringOtherHosts() {
     reader.ignoreOtherHosts();

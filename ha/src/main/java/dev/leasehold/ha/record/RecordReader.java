@@ -217,7 +217,7 @@ final class RecordReader {
       Optional<Newest> newest = newestOf(files, names.candidates(), former, withArchive);
       return newest.isEmpty()
           ? Optional.empty()
-          : Optional.of(accept(files, guest, names, seen, newest.get()));
+          : Optional.of(accept(files, names, seen, newest.get()));
     } catch (DamagedRecordException e) {
       return Optional.of(
           new Reading(
@@ -298,8 +298,7 @@ final class RecordReader {
   }
 
   /** Refuses a record if a newer one was seen, and otherwise remembers it. */
-  private Reading accept(
-      SealedFiles files, UUID guest, Names names, SerialMemory.Seen seen, Newest newest)
+  private Reading accept(SealedFiles files, Names names, SerialMemory.Seen seen, Newest newest)
       throws IOException {
     RecordVersion marked = heedsOtherHosts ? highestMark(files, names) : RecordVersion.NONE;
     RecordVersion highest = Collections.max(List.of(seen.version(), marked, newest.version()));
@@ -316,7 +315,7 @@ final class RecordReader {
       boolean isUnmarked = highest.isAfter(marked) && highest.isAfter(newest.version());
       return new Reading(names, seen, Optional.empty(), Optional.of(refusal), isUnmarked);
     }
-    memory.remember(files, guest, newest.version(), newest.replacedSerial());
+    memory.remember(files, newest.record(), newest.version(), newest.replacedSerial());
     boolean isWithdrawn = !names.of(Role.WITHDRAWAL).isEmpty();
     Newest counted =
         isWithdrawn ? newest.with(newest.record().withdrawn(), newest.archive()) : newest;

@@ -239,7 +239,7 @@ final class RecordWriter {
     long replaced =
         Math.max(read.seen().formerSerial(), read.newest().map(Newest::replacedSerial).orElse(0L));
     seal(files, version, next, archive, replaced);
-    memory.remember(files, next.uuid(), version, replaced);
+    memory.remember(files, next, version, replaced);
     return RecordName.ofRecord(next.uuid(), version);
   }
 

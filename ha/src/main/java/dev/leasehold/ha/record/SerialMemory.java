@@ -14,7 +14,9 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 
@@ -35,6 +37,9 @@ final class SerialMemory {
 
   private static final Duration CENTURY = Duration.ofDays(36_500);
 
+  /** A note has room for the paths of all disks that fit into the record of a guest. */
+  private static final int MAX_NOTE_BYTES = 512 << 10;
+
   /**
    * What this host has seen of the records of one guest.
    *
@@ -42,8 +47,9 @@ final class SerialMemory {
    * @param epoch the highest epoch. It outlasts a restore of the storage, so that no later run gets
    *     the epoch of a record that the restore has discarded
    * @param formerSerial the highest serial number of a {@link FormerRecord} beside that version
+   * @param disks the guest's disks in that version; none if the guest was deleted or forgotten
    */
-  record Seen(RecordVersion version, long epoch, long formerSerial) {}
+  record Seen(RecordVersion version, long epoch, long formerSerial, List<String> disks) {}
 
   private final Optional<Path> directory;
   private final Records records;
@@ -59,7 +65,8 @@ final class SerialMemory {
 
   /** Keeps the numbers in a directory on this host's own disk, which is created when needed. */
   static SerialMemory in(Path directory) {
-    return new SerialMemory(RecordDirectory.runtime(directory, 1024), Optional.of(directory));
+    return new SerialMemory(
+        RecordDirectory.runtime(directory, MAX_NOTE_BYTES), Optional.of(directory));
   }
 
   // ---- the records of guests ----
@@ -68,7 +75,8 @@ final class SerialMemory {
   Seen seenOf(SealedFiles files, UUID guest) {
     Optional<Fields> note = recall(files.cluster(), RecordName.PREFIX + guest);
     if (note.isEmpty()) {
-      return new Seen(RecordVersion.NONE, 0, highest(files.cluster(), FormerRecord.nameOf(guest)));
+      return new Seen(
+          RecordVersion.NONE, 0, highest(files.cluster(), FormerRecord.nameOf(guest)), List.of());
     }
     try {
       if (note.get().get("serial", Long::parseLong) < SUSPECT_EPOCH
@@ -76,18 +84,35 @@ final class SerialMemory {
         return new Seen(
             RecordVersion.in(note.get()),
             note.get().get("serial", Long::parseLong),
-            note.get().get("former", Long::parseLong));
+            note.get().get("former", Long::parseLong),
+            note.get().all("disk"));
       }
     } catch (DamagedRecordException e) {
       // The next record that is accepted replaces the damaged note.
     }
-    return new Seen(RecordVersion.NONE, 0, 0);
+    return new Seen(RecordVersion.NONE, 0, 0, List.of());
   }
 
-  /** Remembers the version of a guest's record, unless a higher one is known. */
+  /** Returns the {@link Seen#disks} of all guests of which this host has seen a record. */
+  Map<UUID, List<String>> disksOfGuests(SealedFiles files) throws IOException {
+    Map<UUID, List<String>> disks = new HashMap<>();
+    for (String name : records.names(RecordName.PREFIX)) {
+      try {
+        UUID guest = UUID.fromString(name.substring(RecordName.PREFIX.length()));
+        disks.put(guest, seenOf(files, guest).disks());
+      } catch (IllegalArgumentException e) {
+        // This class has not written that file.
+      }
+    }
+    return disks;
+  }
+
+  /** Remembers the version and the disks of a guest's record, unless a higher one is known. */
   synchronized void remember(
-      SealedFiles files, UUID guest, RecordVersion version, long formerSerial) {
+      SealedFiles files, GuestRecord record, RecordVersion version, long formerSerial) {
+    UUID guest = record.uuid();
     Seen seen = seenOf(files, guest);
+    List<String> disks = record.isListed() ? record.guest().disks() : List.of();
     Fields note =
         Collections.max(List.of(version, seen.version()))
             .putInto(new Fields())
@@ -96,6 +121,7 @@ final class SerialMemory {
                 version.isAfter(seen.version())
                     ? formerSerial
                     : Math.max(formerSerial, seen.formerSerial()))
+            .putAll("disk", seen.version().isAfter(version) ? seen.disks() : disks)
             .putAll("keys", files.key().ids());
     replace(
         files.cluster(), RecordName.PREFIX + guest, Math.max(version.epoch(), seen.epoch()), note);

@@ -18,6 +18,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -337,6 +338,25 @@ class RecordOrderTest {
     share.files.putAll(lost);
 
     assertAllRead(runOn(1, 6));
+  }
+
+  @Test
+  void aHostRemembersTheDisksOfARecordThatARestoreHasRemoved() throws IOException {
+    GuestRecord first = runOn(1, 5);
+    run(kvm1, first);
+    Map<String, byte[]> backup = Map.copyOf(share.files);
+    List<String> overlays = IntStream.range(0, 100).mapToObj(it -> "/overlay" + it).toList();
+    run(kvm1, runOn(1, 9).with(GuestRecord.Traits.of(GUEST, "web", 1, overlays)));
+    assertThat(kvm2.record(GUEST)).isPresent();
+    share.files.clear();
+    share.files.putAll(backup);
+
+    assertThat(kvm2.record(GUEST)).isEmpty();
+    assertThat(kvm2.lastSeenDisks()).isEqualTo(Map.of(GUEST, overlays));
+
+    kvm2.acceptRestored();
+    assertThat(kvm2.record(GUEST)).contains(first);
+    assertThat(kvm2.lastSeenDisks()).isEqualTo(Map.of(GUEST, first.guest().disks()));
   }
 
   // ---- hosts of 0.5.0 ----
