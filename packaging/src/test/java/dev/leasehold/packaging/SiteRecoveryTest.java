@@ -134,6 +134,11 @@ class SiteRecoveryTest {
   @Test
   @Order(3)
   void aBackupThatIsCopiedOverLaterFilesStartsNoGuestOnAMixOfTwoTimes() throws Exception {
+    kvm1.ok(
+        "guest db /srv/nas/db.qcow2 && virsh start db && virsh snapshot-create-as db early"
+            + " --disk-only && virsh destroy db");
+    awaitState(kvm2, "db", "stopped");
+    kvm1.until("leasehold why --no-wait /srv/nas/db.early");
     restartWebWithVariables("old");
     kvm1.until("rm -rf /mnt/share/snapshot && cp -a /srv/nas /mnt/share/snapshot");
     kvm1.ok("virsh snapshot-create-as web overlay --disk-only");
@@ -150,7 +155,10 @@ class SiteRecoveryTest {
     for (DebianHost host : List.of(kvm1, kvm2)) {
       host.until("leasehold status | grep ROLLED");
     }
-    assertThat(kvm1.type(SETUP).out()).contains("was rolled back", MIXED, "is not confirmed");
+    assertThat(kvm1.type(SETUP).out())
+        .contains("was rolled back", MIXED, "is not confirmed")
+        .as("the backup has the overlay of db")
+        .contains("guest db was last on host kvm1, and needs no change");
 
     // Depending on the moment of the copy, the daemons have renewed their offers and removed the
     // restored records before they noticed the rollback. This is the most that they can have done.
