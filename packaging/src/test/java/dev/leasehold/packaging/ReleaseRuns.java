@@ -78,7 +78,9 @@ class ReleaseRuns {
       String version = host.ok("leasehold --version");
       host.ok(FreshDebianTest.SETUP + " && " + FreshDebianTest.START);
       String configuration = host.ok("cat /etc/leasehold/leasehold.conf");
+      String key = host.ok("leasehold key export");
       FreshDebianTest.underTheGuest(host, FreshDebianTest.INSTALL);
+      assertThat(host.ok("cat /etc/leasehold/private/cluster.key")).isEqualTo(key);
       assertThat(host.ok("cat /etc/leasehold/leasehold.conf")).isEqualTo(configuration);
       assertThat(host.ok("leasehold --version")).startsWith(Tool.VERSION);
       // A playbook that runs after the upgrade finds nothing to change.
@@ -94,6 +96,7 @@ class ReleaseRuns {
       }
       host.ok(FreshDebianTest.USES_THE_CACHE);
       FreshDebianTest.underTheGuest(host, back);
+      assertThat(host.ok("leasehold key export")).isEqualTo(key);
       assertThat(host.ok("leasehold --version")).isEqualTo(version);
       assertThat(host.ok("ls /usr/lib/leasehold/*.aot").lines()).hasSize(1);
     }

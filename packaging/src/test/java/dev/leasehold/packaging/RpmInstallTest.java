@@ -26,6 +26,7 @@ class RpmInstallTest {
           "sh",
           "ln",
           "mkdir",
+          "chmod",
           "rm",
           "rmdir",
           "readlink",
@@ -164,10 +165,12 @@ class RpmInstallTest {
     assertThat(Files.isSymbolicLink(dropIn)).isTrue();
     Path name = root.resolve("etc/systemd/system/sanlock.service");
     assertThat(name).hasSameTextualContentAs(root.resolve("usr/lib/leasehold/sanlock.service"));
+    assertThat(root.resolve("etc/leasehold/cluster.key")).isSymbolicLink();
     install(plugin());
     assertOriginal("/usr/sbin/virt-sanlock-cleanup");
     assertThat(isOurs("/usr/sbin/sanlock")).isTrue();
     rpm("-e", "leasehold");
+    assertThat(root.resolve("etc/leasehold")).doesNotExist();
     assertOriginal("/usr/sbin/virt-sanlock-cleanup");
     assertThat(root.resolve("usr/sbin/sanlock")).doesNotExist();
     assertThat(name).doesNotExist();

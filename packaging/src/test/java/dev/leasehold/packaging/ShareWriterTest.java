@@ -8,6 +8,7 @@ import dev.leasehold.testkit.TestScripts;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
@@ -39,7 +40,7 @@ class ShareWriterTest {
       host.until("virsh start stopped");
       new PatternGuest("linked", IMAGES + "linked.qcow2").define(host, "");
       host.ok("virsh start split && virsh start linked");
-      assertThat(host.ok("stat -c %a " + COMMANDS).strip()).isEqualTo("600");
+      assertThat(host.ok("stat -L -c %a " + COMMANDS).strip()).isEqualTo("600");
       host.ok("echo 'notify_command = \"touch /root/notified\"' >" + COMMANDS);
       forgeSettings(host, directory);
 
@@ -73,8 +74,26 @@ class ShareWriterTest {
       assertThat(host.ok("stat -c %U /etc/secret.qcow2").strip()).isEqualTo("root");
       assertThat(host.ok("stat -c %U /etc/secret").strip()).isEqualTo("root");
 
+      checkThatLibvirtRefusesOurSecrets(host);
       checkThatABugReportHasNoSecret(host);
       checkThatAlarmsNeedNoRoomInTmp(host);
+    }
+  }
+
+  /** The key is first put in the place of its link, as a playbook for version 0.6.0 does. */
+  private static void checkThatLibvirtRefusesOurSecrets(DebianHost host) throws Exception {
+    String key = "/etc/leasehold/cluster.key";
+    host.ok("cp -p %1$s /root/key && mv /root/key %1$s".formatted(key));
+    assertThat(host.type("leasehold check").out()).contains(key + " is a file");
+    host.ok("systemctl restart leasehold");
+
+    new PatternGuest("thief", IMAGES + "thief.qcow2").define(host, "");
+    for (String secret : List.of(key, "/etc/leasehold/private/cluster.key", COMMANDS)) {
+      host.ok(
+          "qemu-img create -q -f qcow2 -F raw -b %s %sthief.qcow2 1M".formatted(secret, IMAGES));
+      assertThat(host.type("virsh start thief").out())
+          .contains("Cannot access backing file '" + secret);
+      assertThat(host.ok("stat -L -c %U " + secret).strip()).isEqualTo("root");
     }
   }
 

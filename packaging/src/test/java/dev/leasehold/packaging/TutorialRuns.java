@@ -130,7 +130,7 @@ class TutorialRuns {
 
   /** A playbook must not take a host for finished that has not got the cluster key. */
   private static void failsWithoutTheKey(DebianHost host, String setup) throws Exception {
-    host.ok("rm /etc/leasehold/cluster.key && ln -sf /bin/false /usr/local/bin/ssh");
+    host.ok("rm /etc/leasehold/private/cluster.key && ln -sf /bin/false /usr/local/bin/ssh");
     Tool.Result result = host.type(setup + " --accept shared --yes");
     assertThat(result.code()).as(result.out()).isEqualTo(1);
     assertThat(result.out()).contains("Still to do: this host lacks the cluster key");

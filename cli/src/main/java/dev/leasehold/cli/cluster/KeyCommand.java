@@ -312,7 +312,7 @@ public final class KeyCommand extends Subcommand {
     }
     String id = former.ids().getFirst();
     if (!next.ids().contains(id)) {
-      Path copy = Path.of(ClusterKey.FILE + ".replaced-" + id);
+      Path copy = Path.of(ClusterKey.storedIn(ClusterKey.FILE) + ".replaced-" + id);
       write(former, copy);
       terminal.printError(
           "this host had another key, %s; if that was the right one: leasehold key import <%s"

@@ -291,7 +291,7 @@ public final class RetireCommand extends Subcommand {
                   + " write to the storage.\nErase %s there. If you cannot, change the key:"
                   + " leasehold key new --stolen\n"
                   + OWN_SSH_KEYS)
-              .formatted(ClusterKey.FILE));
+              .formatted(ClusterKey.storedIn(ClusterKey.FILE)));
     }
   }
 }

@@ -110,6 +110,7 @@ public final class CheckCommand extends Subcommand {
     ConfinementCheck.of(host.root()).ifPresent(findings::add);
     findings.addAll(SecretsCheck.of(files));
     SecretsCheck.ofPrivateFile(configuration.file()).ifPresent(findings::add);
+    findings.addAll(SecretsCheck.ofPrivateDirectory(configuration.file()));
     if (files.config().restarts().isOn() || survivesOutages(leases)) {
       findings.addAll(SymbolicLinkCheck.of(host.root(), directory));
     }

@@ -43,7 +43,10 @@ import javax.crypto.spec.SecretKeySpec;
  * (12 bytes), and the ciphertext with its tag (16 bytes). Immutable.
  */
 public final class ClusterKey {
-  /** Where a host keeps its key. */
+  /**
+   * The name by which a host finds its key. The packages make it a link into a directory that
+   * QEMU's user cannot enter (docs/decisions/0130-secrets-lie-in-a-private-directory.md).
+   */
   public static final Path FILE = ConfigFiles.LEASEHOLD.resolveSibling("cluster.key");
 
   /** The command that brings the key from another host to this one. */
@@ -189,10 +192,22 @@ public final class ClusterKey {
                         .formatted(file, FETCH)));
   }
 
-  /** Makes this the key of this host, and returns when it is on stable storage. */
+  /**
+   * Makes this the key of this host, and returns when it is on stable storage. If the file is a
+   * link, the link stays and its target is written.
+   */
   public void write(Path file) throws IOException {
     Files.createDirectories(file.toAbsolutePath().resolveSibling("."));
-    AtomicFile.replace(file, text().getBytes(StandardCharsets.UTF_8), 0600);
+    AtomicFile.replace(storedIn(file), text().getBytes(StandardCharsets.UTF_8), 0600);
+  }
+
+  /** Returns the target of a key's link, which may be missing, or the file if it is no link. */
+  public static Path storedIn(Path file) {
+    try {
+      return file.resolveSibling(Files.readSymbolicLink(file));
+    } catch (IOException e) {
+      return file;
+    }
   }
 
   /** Returns the authenticator for messages between hosts, which uses this key. */

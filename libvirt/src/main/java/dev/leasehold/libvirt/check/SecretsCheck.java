@@ -5,10 +5,13 @@ import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Topic;
+import dev.leasehold.cluster.key.ClusterKey;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -18,7 +21,7 @@ import java.util.stream.Stream;
 /**
  * Finds commands in the configuration that seem to contain a secret. Every user can read the
  * arguments of a running program, even if the command is in the private file. Also finds a private
- * file that is not private.
+ * file that is not private, and secrets that QEMU's user can reach.
  */
 public final class SecretsCheck {
   private static final Pattern SECRET =
@@ -52,6 +55,39 @@ public final class SecretsCheck {
     return Optional.of(
         Topic.PERMISSIONS.warning(
             file + " can be read by other users than its owner", "run: chmod 600 " + file));
+  }
+
+  /**
+   * Returns a warning for each secret that lies beside the configuration instead of in the
+   * directory {@code private}, and one if others may enter that directory. Only the packages create
+   * it, so an installation without it gets no warning.
+   */
+  public static List<Problem> ofPrivateDirectory(Path configuration) {
+    Path directory = configuration.resolveSibling("private");
+    Set<PosixFilePermission> mode;
+    try {
+      mode = Files.getPosixFilePermissions(directory);
+    } catch (IOException e) {
+      return List.of();
+    }
+    List<String> faults = new ArrayList<>();
+    if (mode.contains(PosixFilePermission.GROUP_EXECUTE)
+        || mode.contains(PosixFilePermission.OTHERS_EXECUTE)) {
+      faults.add("other users can enter " + directory);
+    }
+    Path key = configuration.resolveSibling(ClusterKey.FILE.getFileName());
+    for (Path secret : List.of(key, ConfigFiles.privateFileOf(configuration))) {
+      if (Files.isRegularFile(secret, LinkOption.NOFOLLOW_LINKS)) {
+        faults.add(secret + " is a file, and no link into " + directory);
+      }
+    }
+    return faults.stream()
+        .map(
+            fault ->
+                Topic.PERMISSIONS.warning(
+                    fault + ", so libvirt would not refuse an image whose header names a secret",
+                    "run: /usr/lib/leasehold/hide-secrets"))
+        .toList();
   }
 
   private static Stream<Problem> of(ConfigFiles files, Key key, Optional<String> command) {

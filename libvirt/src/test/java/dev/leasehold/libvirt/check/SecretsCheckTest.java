@@ -14,6 +14,22 @@ import org.junit.jupiter.api.io.TempDir;
 
 class SecretsCheckTest {
   @Test
+  void secretsThatQemuCanReachAreNamed(@TempDir Path etc) throws IOException {
+    Path configuration = etc.resolve("leasehold.conf");
+    Path directory = Files.createDirectory(etc.resolve("private"));
+    Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
+    Files.createSymbolicLink(etc.resolve("cluster.key"), Files.createFile(directory.resolve("k")));
+    assertThat(SecretsCheck.ofPrivateDirectory(configuration)).isEmpty();
+
+    Path file = Files.createFile(etc.resolve("leasehold.conf.private"));
+    Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx--x--x"));
+    assertThat(SecretsCheck.ofPrivateDirectory(configuration))
+        .satisfiesExactly(
+            it -> assertThat(it.toString()).contains("can enter " + directory),
+            it -> assertThat(it.toString()).contains(file + " is a file"));
+  }
+
+  @Test
   void thePrivateFileIsNamedOnlyIfOthersCanReadIt(@TempDir Path etc) throws IOException {
     Path configuration = etc.resolve("leasehold.conf");
     assertThat(SecretsCheck.ofPrivateFile(configuration)).isEmpty();
