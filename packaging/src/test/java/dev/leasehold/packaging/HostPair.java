@@ -27,7 +27,7 @@ record HostPair(Path directory, DebianHost kvm1, DebianHost kvm2) implements Aut
    * A directory of one machine passes for shared storage here, and no host has a watchdog. The
    * hosts have no network over which they could promise each other to survive an outage.
    */
-  private static final String SETUP =
+  static final String SETUP =
       "leasehold setup --yes --accept shared --accept watchdog --sanlock-format /mnt/share/leases";
 
   /** Boots both hosts, installs the packages, and waits until guests can be started. */

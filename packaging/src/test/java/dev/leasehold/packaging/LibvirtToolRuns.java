@@ -222,6 +222,34 @@ class LibvirtToolRuns {
   }
 
   @Test
+  void virtInstallCreatesDisksOnTheShareAfterSetupAndLocalVolumesStay() throws Exception {
+    String install = VIRT_INSTALL + "--disk size=0.01 --noreboot --name ";
+    kvm1.ok(install + "before");
+    mountFuse(kvm1, "/srv/nas");
+
+    kvm1.until(HostPair.SETUP + " --pool /srv/nas/images");
+    kvm1.ok(install + "after");
+
+    assertThat(kvm1.ok("virsh domblklist after")).contains("/srv/nas/images/default/after.qcow2");
+    assertThat(kvm1.ok("virsh vol-list local")).contains("/var/lib/libvirt/images/before.qcow2");
+    kvm1.ok("virsh start before");
+    kvm1.ok(HostPair.SETUP.replace("--yes", "--dry-run") + " --pool /srv/nas/images");
+  }
+
+  /** The share of these hosts has the type of a local file system, on which setup makes no pool. */
+  private void mountFuse(DebianHost host, String directory) throws Exception {
+    Tool.ok(
+        "sh",
+        "-c",
+        "gcc -static -o \"$1\" \"$0\" $(pkg-config --cflags --static --libs fuse3)",
+        Tool.SOURCES.resolve("testing/lab/faultfs/faultfs.c").toString(),
+        hosts.directory().resolve("share/faultfs").toString());
+    host.ok("mknod /dev/fuse c 10 229 && mkdir %1$s %1$s.backing".formatted(directory));
+    host.ok("systemd-run /mnt/share/faultfs %1$s.backing %1$s allow_other".formatted(directory));
+    host.until("test -e " + directory + "/.fault");
+  }
+
+  @Test
   void virtCloneCopiesAGuestThatIsShutOff() throws Exception {
     PatternGuest guest = runningOnKvm1("original");
     kvm1.ok("virsh destroy original");

@@ -89,7 +89,9 @@ final class SetupOptions {
   @Option(
       names = "--pool",
       paramLabel = "DIRECTORY",
-      description = "Give libvirt the storage pool \"shared\" in this directory of the share.")
+      description =
+          "Give libvirt the storage pool \"shared\" in this directory of the share, and below it"
+              + " the pool \"default\", in which Cockpit and virt-install create disks.")
   Optional<String> pool = Optional.empty();
 
   @Option(

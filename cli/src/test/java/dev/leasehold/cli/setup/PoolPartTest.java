@@ -18,17 +18,25 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class PoolPartTest {
+  private static final Optional<String> POOL = Optional.of("/nas/images");
+
   private final List<String> calls = new ArrayList<>();
+
+  private String failing = "no command";
+  private String active = "";
 
   @TempDir Path root;
 
   private Plan plan(Optional<String> pool) throws Failure {
     HostPrograms virsh =
         command -> {
-          calls.add(String.join(" ", command.subList(3, command.size())));
-          return new HostPrograms.Result(0, "", "");
+          String call = String.join(" ", command).replace("virsh -c qemu:///system ", "");
+          calls.add(call);
+          return new HostPrograms.Result(call.startsWith(failing) ? 1 : 0, active, "");
         };
     Plan plan = new Plan();
     PoolPart.addTo(
@@ -44,7 +52,13 @@ class PoolPartTest {
     Path pools = Files.createDirectories(root.resolve("etc/libvirt/storage"));
     Files.writeString(
         pools.resolve(name + ".xml"),
-        "<pool type='dir'>\n<target>\n  <path>" + directory + "</path>\n</target>\n</pool>\n");
+        "<pool type='dir'>\n<name>%s</name>\n<target>\n  <path>%s</path>\n</target>\n</pool>\n"
+            .formatted(name, directory));
+  }
+
+  private void write(String file, String text) throws Exception {
+    Files.createDirectories(root.resolve(file).getParent());
+    Files.writeString(root.resolve(file), text);
   }
 
   private static void execute(Plan plan) throws Failure {
@@ -54,34 +68,101 @@ class PoolPartTest {
   }
 
   @Test
-  void aPoolIsOfferedUntilTheShareHasOne() throws Exception {
+  void theOptionIsOfferedUntilTheDefaultPoolIsOnTheShare() throws Exception {
     define("default", "/var/lib/libvirt/images");
     assertThat(plan(Optional.empty()).text()).contains("--pool /nas/images");
     assertThat(plan(Optional.empty()).isEmpty()).isTrue();
     define("nas", "/nas/vm");
+    assertThat(plan(Optional.empty()).text()).contains("--pool /nas/vm");
+    define("default", "/nas/new");
     assertThat(plan(Optional.empty()).text()).doesNotContain("--pool");
   }
 
   @Test
   void anInterruptedSetupContinuesAndAFinishedOneChangesNothing() throws Exception {
-    Optional<String> pool = Optional.of("/nas/images");
-    execute(plan(pool));
-    assertThat(root.resolve("nas/images")).isDirectory();
+    execute(plan(POOL));
     assertThat(calls)
         .containsSubsequence(
+            "mkdir -p -m 755 /nas/images",
             "pool-define-as shared dir --target /nas/images",
             "pool-start shared",
-            "pool-autostart shared");
+            "pool-autostart shared",
+            "pool-define-as default dir --target /nas/images/default",
+            "pool-start default",
+            "pool-autostart default");
 
     calls.clear();
     define("shared", "/nas/images");
-    execute(plan(pool));
-    assertThat(calls).contains("pool-autostart shared").noneMatch(it -> it.contains("define"));
+    define("default", "/nas/images/default");
+    execute(plan(POOL));
+    assertThat(calls)
+        .contains("pool-autostart shared", "pool-autostart default")
+        .noneMatch(it -> it.contains("define"));
 
-    Files.createFile(
-        Files.createDirectories(root.resolve("etc/libvirt/storage/autostart"))
-            .resolve("shared.xml"));
-    assertThat(plan(pool).isEmpty()).isTrue();
+    write("etc/libvirt/storage/autostart/shared.xml", "");
+    write("etc/libvirt/storage/autostart/default.xml", "");
+    assertThat(plan(POOL).isEmpty()).isTrue();
+  }
+
+  @Test
+  void aDefaultPoolOnTheShareStaysAsItIs() throws Exception {
+    define("default", "/nas/images");
+    write("etc/libvirt/storage/autostart/default.xml", "");
+    assertThat(plan(POOL).isEmpty()).isTrue();
+  }
+
+  @Test
+  void aLocalDefaultPoolIsRenamedEvenIfTheSetupIsInterruptedWhileItHasNoName() throws Exception {
+    define("default", "/srv/own");
+    write("srv/own/wiki.qcow2", "");
+    write("etc/libvirt/qemu/wiki.xml", "<source file='/srv/own/wiki.qcow2'/>");
+    active = "default";
+    failing = "pool-define ";
+    assertThat(plan(POOL).text()).contains("in /srv/own is renamed to \"local\"");
+    assertThatThrownBy(() -> execute(plan(POOL))).isInstanceOf(Failure.class);
+    assertThat(calls).containsSubsequence("pool-destroy default", "pool-undefine default");
+    Path saved = root.resolve("renamed-pool.xml");
+    assertThat(saved).content().contains("<name>local</name>", "/srv/own");
+
+    Files.delete(root.resolve("etc/libvirt/storage/default.xml"));
+    active = "";
+    failing = "no command";
+    calls.clear();
+    execute(plan(POOL));
+    assertThat(calls)
+        .containsSubsequence(
+            "pool-define " + saved,
+            "pool-start local",
+            "pool-autostart local",
+            "pool-define-as default dir --target /nas/images/default");
+    assertThat(saved).doesNotExist();
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "etc/libvirt/qemu/wiki.xml",
+        "run/libvirt/qemu/wiki.xml",
+        "var/lib/libvirt/qemu/snapshot/wiki/before.xml"
+      })
+  void aDefaultPoolThatAGuestNamesIsLeftAlone(String file) throws Exception {
+    define("default", "/srv/own");
+    write("etc/libvirt/qemu/wiki.xml", "<domain/>");
+    write(file, "<source pool='default' volume='wiki.qcow2'/>");
+    Plan plan = plan(POOL);
+    assertThat(plan.text()).contains("by its name: wiki.");
+    execute(plan);
+    assertThat(calls).contains("pool-autostart shared").noneMatch(it -> it.contains("default"));
+  }
+
+  @Test
+  void aDefaultPoolThatCannotBeRenamedIsLeftAlone() throws Exception {
+    write("etc/libvirt/storage/default.xml", "<pool type='rbd'/>");
+    execute(plan(POOL));
+    define("default", "/srv/own");
+    define("local", "/srv/other");
+    execute(plan(POOL));
+    assertThat(calls).contains("pool-autostart shared").noneMatch(it -> it.contains("default"));
   }
 
   @Test
