@@ -247,6 +247,7 @@ class LibvirtToolRuns {
     host.ok("mknod /dev/fuse c 10 229 && mkdir %1$s %1$s.backing".formatted(directory));
     host.ok("systemd-run /mnt/share/faultfs %1$s.backing %1$s allow_other".formatted(directory));
     host.until("test -e " + directory + "/.fault");
+    host.ok("echo space 1000 1000 >" + directory + "/.fault");
   }
 
   @Test

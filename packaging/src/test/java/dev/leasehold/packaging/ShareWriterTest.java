@@ -67,8 +67,8 @@ class ShareWriterTest {
               + " domain-$id-booted/master-key.aes; done");
       host.reboot();
 
-      assertThat(host.until("leasehold events --json | grep -z 'autostart_skipped.*spoilt'"))
-          .contains("/etc/secret", "cannot be read");
+      host.until("leasehold events --json | grep 'autostart_skipped.*spoilt.*cannot be read'");
+      host.until("leasehold events --json | grep 'autostart_skipped.*/etc/secret'");
       host.until("leasehold events | grep 'autostart_skipped.*linked.qcow2 leads through a link'");
       host.until("test -e /root/notified");
       assertThat(host.ok("stat -c %U /etc/secret.qcow2").strip()).isEqualTo("root");
