@@ -45,7 +45,7 @@ import javax.crypto.spec.SecretKeySpec;
 public final class ClusterKey {
   /**
    * The name by which a host finds its key. The packages make it a link into a directory that
-   * QEMU's user cannot enter (docs/decisions/0130-secrets-lie-in-a-private-directory.md).
+   * QEMU's user cannot enter (docs/decisions/0131-secrets-lie-in-a-private-directory.md).
    */
   public static final Path FILE = ConfigFiles.LEASEHOLD.resolveSibling("cluster.key");
 
