@@ -3,6 +3,7 @@ package dev.leasehold.cli.demo;
 
 import dev.leasehold.ha.control.FirmwareChoice;
 import dev.leasehold.ha.control.FirmwareFiles;
+import dev.leasehold.ha.control.FirmwareNotes;
 import dev.leasehold.ha.control.GuestNote;
 import dev.leasehold.ha.control.GuestProcess;
 import dev.leasehold.ha.control.GuestStarts;
@@ -36,7 +37,7 @@ import java.util.function.Consumer;
  * @param starter starts the guest
  */
 record DemoLibvirt(DemoLibvirt.Starter starter)
-    implements LocalProcesses, LocalDefinitions, GuestStarts, GuestStarts.Restart, FirmwareFiles {
+    implements LocalProcesses, LocalDefinitions, GuestStarts, GuestStarts.Restart, FirmwareFiles, FirmwareNotes {
 
   /** Starts the demo's guest. */
   @FunctionalInterface
@@ -203,6 +204,35 @@ record DemoLibvirt(DemoLibvirt.Starter starter)
 
   @Override
   public void forgetFirmwareChoice(UUID guest) {}
+
+  @Override
+  public FirmwareNotes firmwareNotes() {
+    return this;
+  }
+
+  @Override
+  public void noteUse(Guest process, List<Copy> files) {}
+
+  @Override
+  public void noteEndOfUse(UUID guest) {}
+
+  @Override
+  public void noteLeftovers(List<Copy> files) {}
+
+  @Override
+  public boolean isLeftover(UUID guest, Copy file) {
+    return true;
+  }
+
+  @Override
+  public boolean hasUnknownContent(FirmwareKind kind) {
+    return false;
+  }
+
+  @Override
+  public Optional<String> keepCopy(UUID guest, Copy file) {
+    return Optional.empty();
+  }
 
   @Override
   public List<Copy> copies() {

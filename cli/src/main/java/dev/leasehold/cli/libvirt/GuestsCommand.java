@@ -113,11 +113,12 @@ public final class GuestsCommand extends Subcommand {
 
   @Option(
       names = "--firmware",
-      paramLabel = "recorded|local",
+      paramLabel = "recorded|local|placed",
       description =
           "Let the next start of GUEST on this host, within an hour, use UEFI variables and TPM"
               + " state that may not be the newest: \"recorded\" for those in its record, \"local\""
-              + " for this host's own. That start discards any newer state. GUEST must run"
+              + " for this host's own, \"placed\" for only those files that somebody has put on this"
+              + " host, as from a backup. That start discards any newer state. GUEST must run"
               + " nowhere.")
   Optional<FirmwareChoice> firmware = Optional.empty();
 
@@ -201,7 +202,15 @@ public final class GuestsCommand extends Subcommand {
         forget ? Request.Kind.FORGET : Request.Kind.CHOOSE_FIRMWARE,
         uuid,
         Optional.empty(),
-        firmware.equals(Optional.of(FirmwareChoice.LOCAL)) ? Set.of(Request.Flag.LOCAL) : Set.of());
+        firmware.map(GuestsCommand::flagsOf).orElse(Set.of()));
+  }
+
+  private static Set<Request.Flag> flagsOf(FirmwareChoice choice) {
+    return switch (choice) {
+      case RECORDED -> Set.of();
+      case LOCAL -> Set.of(Request.Flag.LOCAL);
+      case PLACED -> Set.of(Request.Flag.PLACED);
+    };
   }
 
   /** Finds a guest that is to start on this host, and whose record may be unreadable. */

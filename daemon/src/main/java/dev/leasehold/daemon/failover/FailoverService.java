@@ -202,6 +202,11 @@ public final class FailoverService extends Service implements LeaseListener, Gue
             libvirt.watch(),
             () -> leftPaused.get(),
             context.log()::info);
+    DefinitionFiles definitions =
+        new DefinitionFiles(config, state, context.clock(), context.log()::info);
+    if (hasHa) {
+      definitions.openFirmwareNotes();
+    }
     Ports ports =
         new Ports(
             settings,
@@ -212,7 +217,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
             store.map(GuestRecords.class::cast),
             notes,
             guests,
-            new DefinitionFiles(config, state, context.clock(), context.log()::info),
+            definitions,
             new GuestStarter(
                 config,
                 context.manager(),

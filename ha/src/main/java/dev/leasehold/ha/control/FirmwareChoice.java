@@ -10,5 +10,8 @@ public enum FirmwareChoice {
   RECORDED,
 
   /** This host's own files, or empty state if it has none. */
-  LOCAL
+  LOCAL,
+
+  /** The files that somebody has placed on this host, and the newest state for any other file. */
+  PLACED
 }

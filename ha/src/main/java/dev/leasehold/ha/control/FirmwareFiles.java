@@ -32,12 +32,14 @@ public interface FirmwareFiles {
   /**
    * One file, as it is now.
    *
+   * @param path empty for UEFI variables outside libvirt's directory, which are never replaced
    * @param written when it was written last; empty if it is missing or empty
    * @param isSameFile whether the recorded run used a file of this path
    * @param isShared whether the host of the recorded run sees this very file
    */
   record Copy(
       FirmwareKind kind,
+      String path,
       Optional<Instant> written,
       boolean isSameFile,
       boolean isShared,
@@ -45,6 +47,12 @@ public interface FirmwareFiles {
 
   /** Describes the files that the guest has. */
   List<Copy> copies();
+
+  /**
+   * Whether a file has neither the recorded content, nor the empty state with which libvirt creates
+   * it. That is assumed of a file that cannot be read.
+   */
+  boolean hasUnknownContent(FirmwareKind kind);
 
   /** Returns an archive in which these files have replaced their recorded content. */
   GuestArchive save(GuestArchive archive, Set<FirmwareKind> kinds) throws IOException;

@@ -28,6 +28,7 @@ import java.util.Set;
  * @param isRecordRefused whether the guest has a record that this host refuses as damaged or old
  * @param mayBeRecorded whether the host of {@code version} lives, and so may yet record newer state
  * @param lastWriter the last process of this guest that has run on its disks
+ * @param placed the files that somebody has placed, and that are not replaced without a choice
  * @param defined when this host's persistent definition of the guest was written
  * @param booted when this host was booted
  * @param choice what an administrator has chosen for this start
@@ -41,6 +42,7 @@ record FirmwareRules(
     boolean mayBeRecorded,
     Optional<LastWriter> lastWriter,
     List<FirmwareFiles.Copy> copies,
+    Set<FirmwareKind> placed,
     Optional<Instant> defined,
     Instant booted,
     Optional<FirmwareChoice> choice) {
@@ -61,10 +63,13 @@ record FirmwareRules(
   /** Decides about the start. */
   FirmwareDecision evaluate() {
     Set<FirmwareKind> fromRecord = EnumSet.noneOf(FirmwareKind.class);
-    if (choice.equals(Optional.of(FirmwareChoice.LOCAL))) {
+    if (isChosen(FirmwareChoice.LOCAL)) {
       return new Start(fromRecord);
     }
     for (FirmwareFiles.Copy copy : copies) {
+      if (placed.contains(copy.kind()) && isChosen(FirmwareChoice.PLACED)) {
+        continue;
+      }
       if (!isNewest(copy)) {
         Optional<Refusal> refusal = recordedCopyRefusal(copy);
         if (refusal.isPresent()) {
@@ -75,7 +80,30 @@ record FirmwareRules(
         }
       }
     }
-    return new Start(fromRecord);
+    List<String> atRisk =
+        copies.stream()
+            .filter(it -> fromRecord.contains(it.kind()) && placed.contains(it.kind()))
+            .map(it -> "%s in %s".formatted(it.kind().displayName(), it.path()))
+            .toList();
+    return atRisk.isEmpty() || isChosen(FirmwareChoice.RECORDED)
+        ? new Start(fromRecord)
+        : question(atRisk);
+  }
+
+  private boolean isChosen(FirmwareChoice state) {
+    return choice.equals(Optional.of(state));
+  }
+
+  /** Asks whether the guest is to start with placed files, or with the state in its record. */
+  private Refusal question(List<String> files) {
+    String command = "leasehold guests %s --firmware ".formatted(ShellWord.of(guest));
+    return new Refusal(
+        ("guest %s is not started, because somebody has placed its %s on host %s, and its record"
+             + " has other state from its last run. To start it with what was placed, as after the"
+             + " restore of a backup, first run there: %splaced. To put that aside, and start it"
+             + " with the state of its last run, first run there: %4$srecorded")
+            .formatted(guest, String.join(" and its ", files), host.name(), command),
+        false);
   }
 
   /** Returns the process that has run on the guest's disks after the recorded run, if one has. */
@@ -108,7 +136,7 @@ record FirmwareRules(
 
   /** Whether this host's file has the newest state. */
   private boolean isNewest(FirmwareFiles.Copy copy) {
-    if (copy.written().isEmpty() || choice.isPresent()) {
+    if (copy.written().isEmpty() || isChosen(FirmwareChoice.RECORDED)) {
       return false;
     }
     Optional<LastWriter> unrecorded = unrecordedRun();
@@ -183,7 +211,7 @@ record FirmwareRules(
   /** Says why the guest must not start with what its record has for a file. */
   private Optional<Refusal> recordedCopyRefusal(FirmwareFiles.Copy copy) {
     String what = copy.kind().displayName();
-    boolean isChosen = choice.isPresent();
+    boolean isChosen = isChosen(FirmwareChoice.RECORDED);
     Optional<LastWriter> unrecorded = unrecordedRun();
     if (unrecorded.isPresent() && !isChosen) {
       String there = HostNames.displayName(unrecorded.get().hostName());

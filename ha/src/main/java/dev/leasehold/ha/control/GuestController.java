@@ -457,6 +457,7 @@ final class GuestController {
     }
     if (observed.process().isEmpty()) {
       runs.heldFirmware().releaseUnlessNeeded(uuid, record());
+      ports.definitions().firmwareNotes().noteEndOfUse(uuid);
     }
     Optional<Inputs> inputs = inputsOfRecord(snapshot, definitions);
     GuestView.Comparison comparison =
@@ -788,7 +789,8 @@ final class GuestController {
       Optional<Examination> found = confirm(view, chosen);
       return found.isEmpty()
           ? Optional.empty()
-          : starter.restart(lost, found.get().leases(), view.hosts().orElseThrow());
+          : starter.restart(
+              lost, found.get().leases(), view.hosts().orElseThrow(), /* canAsk= */ false);
     }
   }
 

@@ -2,6 +2,7 @@
 package dev.leasehold.ha.control;
 
 import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.Guest;
@@ -78,6 +79,16 @@ public interface GuestStarts {
    * @return see {@link Restart#leftOut}
    */
   List<String> autostart(UUID guest, String name) throws IOException;
+
+  /**
+   * Like {@link #autostart}, and leaves out a CD whose path leads to another medium on this host.
+   *
+   * @param elsewhere the identities from the host from which the guest has just been fetched
+   */
+  default List<String> start(UUID guest, String name, List<DiskIdentity> elsewhere)
+      throws IOException {
+    return autostart(guest, name);
+  }
 
   /**
    * Starts a guest by its persistent definition, with the backing files that it had.

@@ -94,6 +94,9 @@ public interface LocalDefinitions {
     void close();
   }
 
+  /** Returns the notes of what guests have left in their firmware files on this host. */
+  FirmwareNotes firmwareNotes();
+
   /** Notes what an administrator has chosen for the next start of a guest, within an hour. */
   void chooseFirmware(UUID guest, FirmwareChoice choice) throws IOException;
 

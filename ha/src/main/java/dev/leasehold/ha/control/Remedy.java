@@ -53,11 +53,20 @@ final class Remedy extends Operation {
   }
 
   private RequestOutcome chooseFirmware() throws IOException {
-    boolean isLocal = job.request().has(Request.Flag.LOCAL);
-    ports
-        .definitions()
-        .chooseFirmware(uuid, isLocal ? FirmwareChoice.LOCAL : FirmwareChoice.RECORDED);
-    job.add((isLocal ? Code.LOCAL_FIRMWARE : Code.RECORDED_FIRMWARE).of(name(), here()));
+    FirmwareChoice choice =
+        job.request().has(Request.Flag.LOCAL)
+            ? FirmwareChoice.LOCAL
+            : job.request().has(Request.Flag.PLACED)
+                ? FirmwareChoice.PLACED
+                : FirmwareChoice.RECORDED;
+    ports.definitions().chooseFirmware(uuid, choice);
+    Code effect =
+        switch (choice) {
+          case RECORDED -> Code.RECORDED_FIRMWARE;
+          case LOCAL -> Code.LOCAL_FIRMWARE;
+          case PLACED -> Code.PLACED_FIRMWARE;
+        };
+    job.add(effect.of(name(), here()));
     return Code.FIRMWARE_AT_RISK.of();
   }
 }

@@ -2,6 +2,7 @@
 package dev.leasehold.ha.control;
 
 import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
@@ -13,6 +14,7 @@ import dev.leasehold.ha.record.RequestOutcome.Code;
 import dev.leasehold.ha.record.UnfitReason;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
@@ -149,7 +151,8 @@ final class Start extends Operation {
     job.enter(this, Phase.STARTING);
     try {
       if (failsOver) {
-        obstacle = controller().starter().restart(record, leases, snapshot.hosts());
+        obstacle =
+            controller().starter().restart(record, leases, snapshot.hosts(), /* canAsk= */ true);
       } else if (!ports.ranHere(record)) {
         fetch(kept, snapshot);
       }
@@ -157,7 +160,8 @@ final class Start extends Operation {
         return Code.FETCHED.of(name(), record.run().host(), here());
       }
       if (!failsOver) {
-        obstacle = startByDefinition();
+        obstacle =
+            startByDefinition(ports.ranHere(record) ? List.of() : record.guest().identities());
       }
     } catch (IOException e) {
       obstacle = Optional.of(Starter.messageOf(e));
@@ -231,7 +235,7 @@ final class Start extends Operation {
     }
   }
 
-  private Optional<String> startByDefinition() {
+  private Optional<String> startByDefinition(List<DiskIdentity> elsewhere) {
     StartGate gate = controller().gate();
     var _ = gate.takeRefusal(); // It belongs to an earlier start.
     Optional<Definition.Local> defined = ports.definitions().find(uuid, name());
@@ -241,7 +245,7 @@ final class Start extends Operation {
               .formatted(ShellWord.of(name())));
     }
     try {
-      for (String lacking : ports.starts().autostart(uuid, defined.get().name())) {
+      for (String lacking : ports.starts().start(uuid, defined.get().name(), elsewhere)) {
         job.add(Code.NOTICE.of("guest %s: %s".formatted(name(), lacking)));
       }
       return Optional.empty();

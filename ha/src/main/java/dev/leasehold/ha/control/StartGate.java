@@ -113,6 +113,7 @@ public final class StartGate {
    * ends before it has recorded the guest, every host then knows that the guest should run.
    */
   public void beforeArrival(Guest guest) throws LeaseFailure {
+    admitArrivingFirmware(guest);
     RunId process = ports.processes().idOf(guest);
     ledger.change(it -> it.withRescue(Optional.of(process)));
     Instant now = ports.now();
@@ -333,7 +334,7 @@ public final class StartGate {
     // A restart installs the state before it calls libvirt. Once that restart is given up, the
     // files may be removed, and the record may get newer state.
     boolean isInstalled =
-        ledger.note().restart().isPresent() && controller.inProgress() == Action.RESTART;
+        ledger.note().restart().isPresent() && controller.starter().awaitsRestart();
     if (process.hasFirmware() && !isInstalled) {
       try {
         installFirmware(guest, process);
@@ -347,6 +348,47 @@ public final class StartGate {
                 .formatted(guest.name(), Reason.of(e), ShellWord.of(guest.name())));
       }
     }
+    if (process.hasFirmware()) {
+      noteFirmwareUse(process);
+    }
+  }
+
+  private void noteFirmwareUse(GuestProcess process) {
+    try {
+      List<FirmwareFiles.Copy> files = process.firmware(Optional.empty()).copies();
+      ports.definitions().firmwareNotes().noteUse(process.guest(), files);
+    } catch (IOException e) {
+      // The use is noted again when the guest is recorded.
+    }
+  }
+
+  /** Refuses a migration that would overwrite firmware state which somebody has placed here. */
+  private void admitArrivingFirmware(Guest guest) throws LeaseFailure {
+    Optional<GuestProcess> process =
+        ports.processes().find(guest).filter(GuestProcess::hasFirmware);
+    if (process.isEmpty()) {
+      return;
+    }
+    try {
+      PlacedFirmware placed =
+          PlacedFirmware.among(process.get().firmware(Optional.empty()), guest.uuid(), ports);
+      if (placed.obstacleToArrival(guest.name(), ports.hostName()).isPresent()) {
+        // Only now is the record read. It may have that content, or show that the file is shared.
+        FirmwareFiles files = process.get().firmware(ports.store().kept(guest.uuid()));
+        placed = PlacedFirmware.among(files, guest.uuid(), ports);
+      }
+      Optional<String> obstacle = placed.obstacleToArrival(guest.name(), ports.hostName());
+      if (obstacle.isPresent()) {
+        throw LeaseFailure.unavailable(obstacle.get() + placed.keepBeforeRefusal());
+      }
+    } catch (ClusterKeyException e) {
+      // A host without the key does not watch over firmware state, and its status says so.
+    } catch (IOException e) {
+      throw LeaseFailure.unavailable(
+          "the firmware state of guest %s on host %s cannot be compared with its record: %s; check the storage"
+              .formatted(guest.name(), ports.hostName(), Reason.of(e)));
+    }
+    noteFirmwareUse(process.get());
   }
 
   private void installFirmware(Guest guest, GuestProcess process) throws IOException, LeaseFailure {
@@ -375,13 +417,14 @@ public final class StartGate {
         return;
       }
       FirmwareFiles files = process.firmware(kept);
-      switch (rules(guest, record, file == Examination.RecordFile.REFUSED, writer, files, choice)
+      PlacedFirmware placed = PlacedFirmware.among(files, guest.uuid(), ports);
+      switch (rules(guest, record, file == Examination.RecordFile.REFUSED, writer, placed, choice)
           .evaluate()) {
         case FirmwareRules.Start start -> {
           // If the guest has only just ended on this host, its last firmware state may be only in
           // the files that are held open. "--firmware recorded" asks for the record's state.
           GuestArchive newest =
-              kept.isPresent() && choice.isEmpty()
+              kept.isPresent() && !choice.equals(Optional.of(FirmwareChoice.RECORDED))
                   ? runs.heldFirmware().save(kept.get(), start.fromRecord())
                   : kept.map(RecordWithArchive::archive).orElse(GuestArchive.EMPTY);
           files.restore(newest, start.fromRecord());
@@ -390,7 +433,7 @@ public final class StartGate {
         case FirmwareRules.Refusal refusal -> {
           Duration limit = ports.cluster().extended(FIRMWARE_WAIT, FIRMWARE_TRANSFERS);
           if (!refusal.mayPass() || ports.nanos() - begun >= limit.toNanos()) {
-            throw LeaseFailure.unavailable(refusal.message());
+            throw noted(LeaseFailure.unavailable(refusal.message() + placed.keepBeforeRefusal()));
           }
           ports.tasks().sleep(FIRMWARE_POLL);
         }
@@ -403,7 +446,7 @@ public final class StartGate {
       Optional<GuestRecord> record,
       boolean isUnreadable,
       Optional<LastWriter> writer,
-      FirmwareFiles files,
+      PlacedFirmware placed,
       Optional<FirmwareChoice> choice) {
     Optional<GuestNote.Ending> ending = ledger.note().ending();
     Optional<FirmwareVersion> version =
@@ -426,7 +469,8 @@ public final class StartGate {
         isUnreadable,
         mayBeRecorded,
         writer,
-        files.copies(),
+        placed.files().copies(),
+        placed.kinds(),
         defined,
         ports.booted(),
         choice);

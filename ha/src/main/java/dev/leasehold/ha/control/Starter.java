@@ -43,11 +43,18 @@ final class Starter {
   /** When a restart was last left without an answer, by this daemon or by the previous one. */
   private volatile Optional<Long> givenUpAt;
 
+  private volatile boolean awaitsRestart;
+
   Starter(Ports ports, GuestLedger ledger, ClusterReader cluster) {
     this.ports = ports;
     this.ledger = ledger;
     this.cluster = cluster;
     this.givenUpAt = ledger.note().restart().map(_ -> ports.nanos());
+  }
+
+  /** Whether a restart has installed the guest's firmware state, and still waits for libvirt. */
+  boolean awaitsRestart() {
+    return awaitsRestart;
   }
 
   /** Forgets a restart that libvirt has not carried out long after it was given up. */
@@ -65,8 +72,11 @@ final class Starter {
   /**
    * Starts a lost guest, unless its record has changed. The caller holds the claim. The start is
    * refused unless it gets the next version of each lease ({@link StartGate#onAcquired}).
+   *
+   * @param canAsk whether a person waits for the answer, and can choose the firmware state
    */
-  Optional<String> restart(GuestRecord lost, LeaseEvidence leases, MembershipView hosts)
+  Optional<String> restart(
+      GuestRecord lost, LeaseEvidence leases, MembershipView hosts, boolean canAsk)
       throws IOException {
     // The restart is counted first: if the guest crashes this host, nothing can be written later.
     Instant now = ports.now();
@@ -88,7 +98,7 @@ final class Starter {
     Runnable beforeDefining =
         () -> defines.set(ports.definitionOf(lost).filter(it -> !left.has(machine, it)).isEmpty());
     try {
-      reportRestarted(lost, start(begun, hosts.me(), beforeDefining));
+      reportRestarted(lost, start(begun, hosts.me(), canAsk, beforeDefining));
       return Optional.empty();
     } catch (IOException e) {
       // The present versions are recorded, so that a later one is not attributed to this attempt.
@@ -153,7 +163,7 @@ final class Starter {
    * Has libvirt start the guest, and returns what the guest had before and has not got, such as a
    * CD.
    */
-  private List<String> start(GuestRecord begun, Member me, Runnable beforeDefining)
+  private List<String> start(GuestRecord begun, Member me, boolean canAsk, Runnable beforeDefining)
       throws IOException {
     RecordWithArchive kept =
         ledger
@@ -162,17 +172,25 @@ final class Starter {
             .orElseThrow(() -> new IOException("its record was changed meanwhile"));
     FirmwareFiles firmware = ports.definitions().firmware(kept);
     // This comes first, because a new definition of the guest would make its files suspect.
-    Set<FirmwareKind> fromRecord = firmwareFromRecord(begun, firmware);
+    Set<FirmwareKind> fromRecord = firmwareFromRecord(begun, firmware, canAsk);
     GuestStarts.Origin origin = originOf(begun, me);
     if (origin == GuestStarts.Origin.OTHER_HOST) {
       putNamesakeAside(begun);
     }
     beforeDefining.run();
     GuestStarts.Restart restart = ports.starts().prepare(kept, origin, cluster.lostAt(begun));
+    List<String> replaced =
+        PlacedFirmware.among(firmware, begun.uuid(), ports).keepBeforeReplacing(fromRecord);
+    replaced.forEach(it -> ports.warn("guest %s: %s".formatted(begun.guest().name(), it)));
     firmware.restore(kept.archive(), fromRecord);
+    ports
+        .definitions()
+        .firmwareNotes()
+        .noteLeftovers(
+            firmware.copies().stream().filter(it -> fromRecord.contains(it.kind())).toList());
     ledger.change(it -> it.withRestart(Optional.of(begun)));
     try {
-      restart.run(ledger::isLocked);
+      run(restart);
     } catch (LibvirtException e) {
       if (!e.isRefusal()) {
         givenUpAt = Optional.of(ports.nanos());
@@ -185,7 +203,16 @@ final class Starter {
       throw e;
     }
     ledger.change(it -> it.withRestart(Optional.empty()));
-    return restart.leftOut();
+    return Stream.concat(restart.leftOut().stream(), replaced.stream()).toList();
+  }
+
+  private void run(GuestStarts.Restart restart) throws LibvirtException {
+    awaitsRestart = true;
+    try {
+      restart.run(ledger::isLocked);
+    } finally {
+      awaitsRestart = false;
+    }
   }
 
   private void putNamesakeAside(GuestRecord guest) throws IOException {
@@ -210,8 +237,13 @@ final class Starter {
         : GuestStarts.Origin.THIS_HOST;
   }
 
-  private Set<FirmwareKind> firmwareFromRecord(GuestRecord lost, FirmwareFiles firmware)
-      throws IOException {
+  /**
+   * Returns the files that get the recorded state. A failover does not wait for a decision about
+   * placed files, because the guest's disks belong to the state with which it has just been
+   * running.
+   */
+  private Set<FirmwareKind> firmwareFromRecord(
+      GuestRecord lost, FirmwareFiles firmware, boolean canAsk) throws IOException {
     String name = lost.guest().name();
     // No later run can have newer state: the leases show that there was none, and RestartRules has
     // waited until no live host has unrecorded state.
@@ -225,9 +257,12 @@ final class Starter {
             false,
             Optional.empty(),
             firmware.copies(),
+            canAsk ? PlacedFirmware.among(firmware, lost.uuid(), ports).kinds() : Set.of(),
             ports.definitionOf(lost).map(Definition.Local::written),
             ports.booted(),
-            Optional.empty());
+            canAsk
+                ? ports.definitions().firmwareChoice(lost.uuid(), lost.run().disksSince())
+                : Optional.empty());
     return switch (rules.evaluate()) {
       case FirmwareRules.Start start -> start.fromRecord();
       case FirmwareRules.Refusal refusal -> throw new IOException(refusal.message());

@@ -463,6 +463,7 @@ final class StopRecorder {
     try {
       GuestArchive withHeld = runs.heldFirmware().save(kept, byDescriptor);
       GuestArchive archive = byPath.isEmpty() ? withHeld : files.save(withHeld, byPath);
+      ports.definitions().firmwareNotes().noteLeftovers(own);
       // Files that have outlived an edit of the definition were not removed with that definition.
       Instant until = definedAt.filter(_ -> own.size() == copies.size()).orElse(version.until());
       return new RecordWithArchive(

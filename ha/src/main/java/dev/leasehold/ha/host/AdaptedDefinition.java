@@ -30,17 +30,20 @@ record AdaptedDefinition(DomainXml xml, List<String> leftOut, Optional<String> b
         next, Stream.concat(leftOut.stream(), Stream.of(clause)).toList(), bootRefusal);
   }
 
-  /** Empties a drive, for a cause such as {@code is missing}. */
-  AdaptedDefinition ejecting(Medium medium, String cause) {
-    return changedTo(
-        xml.ejecting(medium.drive()),
-        "drive %s is empty, because %s %s on this host"
-            .formatted(medium.drive(), medium.name(), cause));
+  /** Empties a drive that an administrator has emptied in the persistent definition. */
+  AdaptedDefinition ejectedByHand(Medium medium) {
+    return changedTo(xml.ejecting(medium.drive()), emptyDrive(medium, "was ejected by hand"));
+  }
+
+  private static String emptyDrive(Medium medium, String cause) {
+    return "drive %s is empty, because %s %s on this host"
+        .formatted(medium.drive(), medium.name(), cause);
   }
 
   /**
-   * Ejects each medium that has a fault. If the guest then has nothing to boot, it would only seem
-   * to run, and would keep a host that has the medium from starting it. So its boot is refused.
+   * Leaves out each medium that has a fault. If the guest then has nothing to boot, it would only
+   * seem to run, and would keep a host that has the medium from starting it. So its boot is
+   * refused.
    */
   AdaptedDefinition withoutFaultyMedia(Function<Medium, Optional<Fault>> faultOf) {
     AdaptedDefinition result = this;
@@ -48,7 +51,11 @@ record AdaptedDefinition(DomainXml xml, List<String> leftOut, Optional<String> b
       Optional<Fault> fault = faultOf.apply(medium);
       if (fault.isPresent()) {
         boolean couldBoot = !result.xml.hasNothingToBoot();
-        result = result.ejecting(medium, fault.get().clause);
+        String clause = emptyDrive(medium, fault.get().clause);
+        if (fault.get() == Fault.OTHER_MEDIUM) {
+          clause += "; replace that file or eject it, because its next start there gets it";
+        }
+        result = result.changedTo(result.xml.leavingOut(medium.drive()), clause);
         if (couldBoot && result.xml.hasNothingToBoot()) {
           String refusal =
               "it boots only from %s, which %s on this host; put that image back, or mount its storage"

@@ -6,6 +6,7 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.ha.control.FirmwareChoice;
 import dev.leasehold.ha.control.FirmwareFiles;
+import dev.leasehold.ha.control.FirmwareNotes;
 import dev.leasehold.ha.control.GuestNote;
 import dev.leasehold.ha.control.LocalDefinitions;
 import dev.leasehold.ha.record.Definition;
@@ -19,6 +20,7 @@ import dev.leasehold.libvirt.domain.DirectoryChanges;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.domain.SnapshotList;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -54,6 +56,7 @@ public final class DefinitionFiles implements LocalDefinitions {
   private final Path leases;
   private final HeldGuests held;
   private final FirmwareChoices choices;
+  private final FirmwareLeftovers leftovers;
   private final Clock clock;
   private final Consumer<String> log;
 
@@ -73,8 +76,20 @@ public final class DefinitionFiles implements LocalDefinitions {
     this.disks = config.localDisks();
     this.held = new HeldGuests(state);
     this.choices = new FirmwareChoices(state);
+    this.leftovers =
+        new FirmwareLeftovers(state, task -> Threads.start("leasehold-firmware", task), log);
     this.clock = clock;
     this.log = log;
+  }
+
+  /** Takes up the notes of firmware files. The host's own daemon calls this once, if it has HA. */
+  public void openFirmwareNotes() {
+    leftovers.open(GuestFiles.VARIABLES, Domain.TPM_STATES);
+  }
+
+  @Override
+  public FirmwareNotes firmwareNotes() {
+    return leftovers;
   }
 
   @Override
@@ -195,7 +210,10 @@ public final class DefinitionFiles implements LocalDefinitions {
   public OpenFirmware openFirmware(GuestArchive packed) throws IOException {
     // The paths come from the archive, whose definition has been checked. QEMU's user can forge
     // libvirt's status file, and could name the firmware files of another guest there.
-    return new OpenFirmwareFiles(FirmwareFile.of(ranIn(packed)), log);
+    Domain running = ranIn(packed);
+    // The gate has not seen every process: one may be older than the notes, or follow a revert.
+    leftovers.noteUse(running);
+    return new OpenFirmwareFiles(FirmwareFile.of(running), log);
   }
 
   static Domain ranIn(GuestArchive archive) throws IOException {

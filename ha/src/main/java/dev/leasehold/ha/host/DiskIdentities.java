@@ -222,18 +222,20 @@ public final class DiskIdentities {
   }
 
   /**
-   * Says why a medium of a guest cannot stay in its drive; empty if it can.
+   * Says why a medium of a guest cannot stay in its drive; empty if it can. A medium on shared
+   * storage is not compared, because all hosts see the file that a person has put there.
    *
-   * @param had the identities that the guest's media must have, as far as it lists them
+   * @param had the identities of the guest's media on another host, as far as they are to be
+   *     compared
    */
   Optional<Fault> faultOfMedium(
-      String path, Domain guest, List<DiskIdentity> had, boolean isSameHost, MediaProbe probe) {
+      String path, Domain guest, List<DiskIdentity> had, MediaProbe probe) {
     return path.startsWith("/")
-        ? probe.faultOf(path, guest, mounts, () -> faultOfMedium(path, had, isSameHost))
+        ? probe.faultOf(path, guest, mounts, () -> faultOfMedium(path, had))
         : Optional.of(Fault.MISSING);
   }
 
-  private Optional<Fault> faultOfMedium(String path, List<DiskIdentity> had, boolean isSameHost) {
+  private Optional<Fault> faultOfMedium(String path, List<DiskIdentity> had) {
     List<IOException> failures = new ArrayList<>();
     Optional<DiskIdentity> here = medium(path, failures::add);
     if (failures.stream().anyMatch(Reason::isNoAnswer)) {
@@ -243,8 +245,15 @@ public final class DiskIdentities {
       return isHiddenFromDaemon(path) ? Optional.empty() : Optional.of(Fault.MISSING);
     }
     return among(had, path)
-        .filter(it -> !it.isSame(here.get(), isSameHost))
+        .filter(it -> !it.isSame(here.get(), false) && !mayBeShared(it, here.get()))
         .map(_ -> Fault.OTHER_MEDIUM);
+  }
+
+  /** Whether two hosts may see one image at a path. A file server sees its export as local. */
+  private boolean mayBeShared(DiskIdentity had, DiskIdentity here) {
+    return here.type().equals(DiskIdentity.MEDIUM)
+        && ((had.withLeases() && here.withLeases())
+            || Sharing.ofFile(here.path(), mounts) != Sharing.LOCAL);
   }
 
   /**
@@ -328,7 +337,8 @@ public final class DiskIdentities {
     Optional<DiskIdentity> found = find(path, onFault);
     return found.filter(it -> !it.type().equals(DiskIdentity.DEVICE)).isPresent()
         ? Optional.of(
-            new DiskIdentity(path, DiskIdentity.MEDIUM, digestOf(path, onFault), 0, false))
+            new DiskIdentity(
+                path, DiskIdentity.MEDIUM, digestOf(path, onFault), 0, found.get().withLeases()))
         : found;
   }
 

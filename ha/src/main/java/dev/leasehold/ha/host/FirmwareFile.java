@@ -155,7 +155,7 @@ record FirmwareFile(FirmwareKind kind, Path file, OptionalInt ownUser) {
     try (OpenDirectory directory = openDirectory(true)) {
       Optional<String> aside = Optional.empty();
       if (directory.find(name()).isPresent()) {
-        if (hasContentOf(archive, directory)) {
+        if (hasContent(out -> unpack(archive, out), directory)) {
           return Optional.empty();
         }
         aside = Optional.of(name() + ".replaced-" + now.toEpochMilli());
@@ -181,10 +181,32 @@ record FirmwareFile(FirmwareKind kind, Path file, OptionalInt ownUser) {
     }
   }
 
-  private boolean hasContentOf(GuestArchive archive, OpenDirectory directory) throws IOException {
+  /** The content with which a file is compared. */
+  @FunctionalInterface
+  interface Content {
+    void writeTo(OutputStream out) throws IOException;
+  }
+
+  /** Whether the file has a content; false if the file cannot be read. */
+  boolean hasContent(Content content) throws IOException {
+    try (OpenDirectory directory = openDirectory()) {
+      return hasContent(content, directory);
+    }
+  }
+
+  /** Whether the file has the content that an archive has for it; false if either is unreadable. */
+  boolean hasContentOf(GuestArchive archive) {
+    try {
+      return hasContent(out -> unpack(archive, out));
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private boolean hasContent(Content content, OpenDirectory directory) throws IOException {
     DigestOutputStream kept = digesting();
     DigestOutputStream here = digesting();
-    unpack(archive, kept);
+    content.writeTo(kept);
     try (InputStream in = Channels.newInputStream(open(directory))) {
       GuestArchive.copy(in, here, GuestArchive.MAX_PART_BYTES, () -> false);
     } catch (IOException e) {

@@ -43,6 +43,7 @@ public final class FirmwareState implements FirmwareFiles {
   private static final int MAX_READS = 3;
 
   private final Domain domain;
+  private final GuestArchive recorded;
 
   /** What {@link #copies} says of each file, apart from the time at which it was written. */
   private final Map<FirmwareFile, Copy> files = new LinkedHashMap<>();
@@ -67,6 +68,7 @@ public final class FirmwareState implements FirmwareFiles {
     this.domain = domain;
     this.log = log;
     GuestArchive archive = recorded.map(RecordWithArchive::archive).orElse(GuestArchive.EMPTY);
+    this.recorded = archive;
     Optional<Domain> last = archive.xml(GuestArchive.RUNNING).flatMap(GuestFiles::parse);
     List<FirmwareFile> had = last.map(FirmwareFile::withoutUser).orElse(List.of());
     for (FirmwareFile file : FirmwareFile.of(domain)) {
@@ -84,14 +86,27 @@ public final class FirmwareState implements FirmwareFiles {
                   recorded.map(it -> it.record().guest().identities()).orElse(List.of()),
                   file.place().toString(),
                   fault -> noteFault(file.kind(), fault));
-      files.put(file, new Copy(file.kind(), Optional.empty(), isSameFile, isShared, content));
+      files.put(
+          file,
+          new Copy(
+              file.kind(),
+              file.file().toString(),
+              Optional.empty(),
+              isSameFile,
+              isShared,
+              content));
     }
     boolean hasUncopied =
         GuestFiles.uncopiedVariables(domain).isPresent()
             && last.flatMap(Domain::nvram).equals(domain.nvram());
     Copy variables =
         new Copy(
-            FirmwareKind.UEFI_VARIABLES, Optional.of(Instant.EPOCH), true, false, Recorded.MISSING);
+            FirmwareKind.UEFI_VARIABLES,
+            "",
+            Optional.of(Instant.EPOCH),
+            true,
+            false,
+            Recorded.MISSING);
     this.uncopied = Optional.of(variables).filter(_ -> hasUncopied);
   }
 
@@ -128,10 +143,18 @@ public final class FirmwareState implements FirmwareFiles {
     files.forEach(
         (file, it) -> {
           Optional<Instant> written = file.written(fault -> noteFault(it.kind(), fault));
-          copies.add(new Copy(it.kind(), written, it.isSameFile(), it.isShared(), it.recorded()));
+          copies.add(
+              new Copy(
+                  it.kind(), it.path(), written, it.isSameFile(), it.isShared(), it.recorded()));
         });
     uncopied.ifPresent(copies::add);
     return copies;
+  }
+
+  @Override
+  public boolean hasUnknownContent(FirmwareKind kind) {
+    return filesOf(Set.of(kind)).stream()
+        .anyMatch(it -> !it.hasContentOf(recorded) && !EmptyFirmware.OF_THIS_HOST.isIn(it, domain));
   }
 
   /** Notes why a file could not be examined, for {@link #restore}. */

@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.ha.control.GuestMoves;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FailoverObstacle;
+import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
@@ -96,11 +97,10 @@ record GuestFetcher(
     GuestRecord record = kept.record();
     String name = record.guest().name();
     String xml =
-        StartPlan.persistentToFetch(
-            kept,
-            Path.of(config.diskLeaseDir()),
-            MediaProbe.OF_THIS_HOST,
-            it -> notice.accept("guest %s: %s".formatted(name, it)));
+        StartPlan.persistentIn(kept.archive())
+            .orElseThrow(() -> new IOException(GuestArchive.DAMAGED));
+    StartPlan.otherMedia(kept, Path.of(config.diskLeaseDir()), MediaProbe.OF_THIS_HOST)
+        .forEach(it -> notice.accept("guest %s: %s".formatted(name, it)));
     Destination here = new Destination(libvirt);
     Destination.activateVolumes(record);
     here.refreshPools(xml);

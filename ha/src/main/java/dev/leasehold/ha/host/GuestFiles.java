@@ -66,7 +66,9 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
   private static final String XML = ".xml";
 
   private static final DiskFacts FACTS = new DiskFacts();
-  private static final Path VARIABLES = Path.of("/var/lib/libvirt/qemu/nvram");
+
+  /** The directory in which libvirt keeps UEFI variables. */
+  static final Path VARIABLES = Path.of("/var/lib/libvirt/qemu/nvram");
 
   /** Describes the process of a status file, and asks the kernel for its start time. */
   public GuestFiles(String name, DomainStatus status) {

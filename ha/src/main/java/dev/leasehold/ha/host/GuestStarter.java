@@ -114,15 +114,21 @@ public record GuestStarter(
 
   @Override
   public List<String> autostart(UUID guest, String name) throws IOException {
+    return start(guest, name, List.of());
+  }
+
+  @Override
+  public List<String> start(UUID guest, String name, List<DiskIdentity> elsewhere)
+      throws IOException {
     new HeldGuests(state).requireFree(guest);
-    Launch launch = byDefinition(guest, name, /* discardsMemory= */ false);
+    Launch launch = byDefinition(guest, name, /* discardsMemory= */ false, elsewhere);
     launch.call().run(newDeadline());
     return launch.definition().leftOut();
   }
 
   @Override
   public List<String> startAfterOutage(String name, String images) throws IOException {
-    AdaptedDefinition adapted = adapt(requireDefinition(name));
+    AdaptedDefinition adapted = adapt(requireDefinition(name), List.of());
     requireBootable(adapted);
     Vetted vetted = BackingFiles.asInLastRun(adapted.xml(), parse(images));
     if (vetted.unfit().isPresent()) {
@@ -149,11 +155,14 @@ public record GuestStarter(
    * Starts a persistent guest as {@code virsh start} does. If the guest must do without something,
    * only this run lacks it, and the persistent definition stays as it is.
    */
-  private Launch byDefinition(UUID guest, String name, boolean discardsMemory) throws IOException {
+  private Launch byDefinition(
+      UUID guest, String name, boolean discardsMemory, List<DiskIdentity> elsewhere)
+      throws IOException {
     Path memory = RebootStart.memoryOf(name);
     boolean restores = !discardsMemory && GuestFiles.changed(memory).isPresent();
     Optional<DomainXml> saved = restores ? savedDefinition(guest) : Optional.empty();
-    AdaptedDefinition adapted = adapt(saved.isPresent() ? saved.get() : requireDefinition(name));
+    AdaptedDefinition adapted =
+        adapt(saved.isPresent() ? saved.get() : requireDefinition(name), elsewhere);
     // Memory that cannot be read is left to libvirt, which discards it if it was saved in part.
     if (adapted.leftOut().isEmpty() || (restores && saved.isEmpty())) {
       return new Launch(
@@ -201,13 +210,16 @@ public record GuestStarter(
     }
   }
 
-  /** Adapts a definition of this host's own, whose paths may lead to any medium. */
-  private AdaptedDefinition adapt(DomainXml wanted) throws IOException {
+  /**
+   * Adapts a definition of this host. Only media that are listed in {@code elsewhere} are compared.
+   */
+  private AdaptedDefinition adapt(DomainXml wanted, List<DiskIdentity> elsewhere)
+      throws IOException {
     Domain domain = StartPlan.interpret(wanted);
     DiskIdentities here = new DiskIdentities(leases());
     return new AdaptedDefinition(wanted)
         .withoutFaultyMedia(
-            it -> here.faultOfMedium(it.name(), domain, List.of(), true, MediaProbe.OF_THIS_HOST))
+            it -> here.faultOfMedium(it.name(), domain, elsewhere, MediaProbe.OF_THIS_HOST))
         .withFreePorts(new HostInventory()::hasListener);
   }
 
@@ -267,7 +279,8 @@ public record GuestStarter(
     Launch launch =
         how == RebootStart.CREATE
             ? byRecord(plan)
-            : byDefinition(record.uuid(), record.guest().name(), how == RebootStart.BOOT);
+            : byDefinition(
+                record.uuid(), record.guest().name(), how == RebootStart.BOOT, List.of());
     // This follows the activation, because a pool of logical volumes lists only the active ones.
     Destination here = new Destination(libvirt);
     here.refreshPools(launch.definition().xml().text());

@@ -114,6 +114,11 @@ public record OldDefinitions(Libvirt libvirt, Path state) {
   }
 
   private OpenDirectory openReplaced() throws IOException {
+    return openReplaced(state);
+  }
+
+  /** Opens the directory below a state directory in which this host keeps what it has replaced. */
+  static OpenDirectory openReplaced(Path state) throws IOException {
     return OpenDirectory.createWithParents(state.resolve("guests/replaced"));
   }
 

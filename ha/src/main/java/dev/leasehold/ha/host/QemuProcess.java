@@ -202,6 +202,13 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
             .defined()
             .map(it -> afterUnplugging(history.definition(), had, it.xml(), status().domainXml()))
             .orElse(history.definition());
+    List<DiskIdentity> leftOutMedia = before.map(this::leftOutMedia).orElse(List.of());
+    List<String> leftOut = leftOutMedia.stream().map(DiskIdentity::path).toList();
+    Stream<PathLinks> leftOutLinks =
+        before.stream()
+            .flatMap(it -> it.guest().paths().stream())
+            .filter(it -> leftOut.contains(it.path()));
+    List<DiskIdentity> identities = new DiskIdentities(leaseDirectory()).of(files.domain(), known);
     return new Traits(
         files.uuid(),
         files.name(),
@@ -212,11 +219,29 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
         GuestDisks.unprotected(files.domain(), config.localDisks()::declares),
         backingImages(),
         before.map(record -> record.leftFor(disks())).orElse(List.of()),
-        new DiskIdentities(leaseDirectory()).of(files.domain(), known),
-        pathsOf(history),
+        Stream.concat(identities.stream(), leftOutMedia.stream()).toList(),
+        Stream.concat(pathsOf(history).stream(), leftOutLinks).toList(),
         files.hostBinding(config),
         files.unfit(),
         0);
+  }
+
+  /**
+   * Returns the media of the last record that this run may lack only because Leasehold has left
+   * them out. The next record keeps them, so that a later failover can put them back.
+   */
+  private List<DiskIdentity> leftOutMedia(GuestRecord before) {
+    List<DiskIdentity> gone =
+        before.guest().identities().stream()
+            .filter(it -> it.type().equals(DiskIdentity.MEDIUM))
+            .filter(it -> !files.domain().paths().contains(it.path()))
+            .toList();
+    if (gone.isEmpty()) {
+      return gone;
+    }
+    Optional<DomainXml> running =
+        DomainXml.parse(status().domainXml().getBytes(StandardCharsets.UTF_8));
+    return running.filter(DomainXml::hasLeftOutMedia).isPresent() ? gone : List.of();
   }
 
   /**

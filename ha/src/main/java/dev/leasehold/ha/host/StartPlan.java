@@ -2,7 +2,6 @@
 package dev.leasehold.ha.host;
 
 import dev.leasehold.cluster.config.ConfigFiles;
-import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.ha.host.MediaProbe.Fault;
 import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.GuestArchive;
@@ -15,18 +14,16 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.function.Consumer;
 
 /**
  * How this host would start a lost guest. Making a plan changes nothing, so the failover check and
  * the real start use the same plan. It blocks for as long as the storage of the guest's disks does.
  *
  * <p>The guest starts with the hardware that it ran with, less what belonged only to its last run
- * or its last host. A CD that this host cannot read is left out of this run.
+ * or its last host. A CD that this host cannot read is left out of this run, and a CD that was left
+ * out of the last run is put back. The persistent definition is never changed.
  *
  * @param run the definition for {@code virsh create}
  * @param domain what that definition says on this host
@@ -67,39 +64,49 @@ public record StartPlan(
     Optional<String> persistent = persistentIn(kept.archive());
     Optional<DomainXml> defined =
         persistent.flatMap(it -> DomainXml.parse(it.getBytes(StandardCharsets.UTF_8)));
-    AdaptedDefinition run = asItRan(kept.archive(), defined);
+    AdaptedDefinition last = asItRan(kept.archive(), defined);
+    AdaptedDefinition run =
+        defined.isPresent() ? withLeftOutMedia(last, defined.get(), kept.record()) : last;
     List<Medium> media = run.xml().media(POOLS_BESIDE);
     for (Medium medium : media) {
       if (edited.filter(it -> it.hasEmpty(medium.drive())).isPresent()
           && defined.filter(it -> !it.hasEmpty(medium.drive())).isPresent()) {
-        run = run.ejecting(medium, "was ejected by hand");
+        run = run.ejectedByHand(medium);
       }
     }
 
     DiskIdentities here = new DiskIdentities(leases);
     Domain ran = interpret(run.xml());
-    List<DiskIdentity> had = kept.record().guest().identities();
-    Map<String, Optional<Fault>> faults = new HashMap<>();
-    run =
-        run.withoutFaultyMedia(
-            medium ->
-                faults.computeIfAbsent(
-                    medium.name(), it -> here.faultOfMedium(it, ran, had, isSameHost, probe)));
-
-    // The persistent definition keeps a CD that may come back. It loses a path that leads to
-    // another medium here, because the next start would give the guest that medium.
-    for (Medium medium : defined.map(it -> it.media(POOLS_BESIDE)).orElse(List.of())) {
-      if (Optional.of(Fault.OTHER_MEDIUM).equals(faults.get(medium.name()))) {
-        defined = defined.map(it -> it.ejecting(medium.drive()));
-        persistent = defined.map(DomainXml::text);
-      }
-    }
+    // If a medium that the guest has had on this very host differs now, a person has made it anew.
+    List<String> hadHere =
+        isSameHost ? last.xml().media(POOLS_BESIDE).stream().map(Medium::name).toList() : List.of();
+    List<DiskIdentity> had =
+        kept.record().guest().identities().stream()
+            .filter(it -> !hadHere.contains(it.path()))
+            .toList();
+    run = run.withoutFaultyMedia(it -> here.faultOfMedium(it.name(), ran, had, probe));
 
     boolean ejects = !run.xml().media(POOLS_BESIDE).equals(media);
     Domain domain = ejects ? interpret(run.xml()) : ran;
     Optional<String> refusal =
         refusal(kept.record(), domain, isSameHost, leases, here).or(run::bootRefusal);
     return new StartPlan(run, domain, persistent, ejects, refusal);
+  }
+
+  /**
+   * Puts the media back that were left out of the guest's last run. A medium whose links the record
+   * does not know stays out, because its links could forbid the whole start.
+   */
+  private static AdaptedDefinition withLeftOutMedia(
+      AdaptedDefinition last, DomainXml defined, GuestRecord record) {
+    DomainXml known = defined;
+    for (Medium medium : defined.media(POOLS_BESIDE)) {
+      if (record.guest().paths().stream().noneMatch(it -> it.path().equals(medium.name()))) {
+        known = known.ejecting(medium.drive());
+      }
+    }
+    return new AdaptedDefinition(
+        last.xml().withLeftOutMediaOf(known), last.leftOut(), last.bootRefusal());
   }
 
   /**
@@ -161,30 +168,29 @@ public record StartPlan(
   }
 
   /**
-   * Returns the persistent definition for a host that fetches a stopped guest. As in a failover, it
-   * loses a CD whose path leads to another medium on this host, such as the cloud-init data of
-   * another guest. An image on shared storage stays, because the guest's last host sees it too.
-   *
-   * @param notice takes a clause for each drive that is emptied
+   * Returns a warning for each CD of a stopped guest whose path leads to another medium on this
+   * host, such as the cloud-init data of another guest.
    */
-  static String persistentToFetch(
-      GuestStore.RecordWithArchive kept, Path leases, MediaProbe probe, Consumer<String> notice)
+  static List<String> otherMedia(GuestStore.RecordWithArchive kept, Path leases, MediaProbe probe)
       throws IOException {
-    String text = persistentIn(kept.archive()).orElseThrow(StartPlan::damaged);
     DomainXml xml =
-        DomainXml.parse(text.getBytes(StandardCharsets.UTF_8)).orElseThrow(StartPlan::damaged);
+        kept.archive()
+            .xml(GuestArchive.DEFINED)
+            .flatMap(DomainXml::parse)
+            .orElseThrow(StartPlan::damaged);
     Domain domain = interpret(xml);
     DiskIdentities here = new DiskIdentities(leases);
     List<DiskIdentity> had = kept.record().guest().identities();
-    AdaptedDefinition fetched =
-        new AdaptedDefinition(xml)
-            .withoutFaultyMedia(
-                medium ->
-                    here.faultOfMedium(medium.name(), domain, had, false, probe)
-                        .filter(Fault.OTHER_MEDIUM::equals)
-                        .filter(_ -> Sharing.ofFile(medium.name()) != Sharing.SHARED));
-    fetched.leftOut().forEach(notice);
-    return fetched.leftOut().isEmpty() ? text : fetched.xml().text();
+    return xml.media(POOLS_BESIDE).stream()
+        .filter(
+            it ->
+                here.faultOfMedium(it.name(), domain, had, probe)
+                    .equals(Optional.of(Fault.OTHER_MEDIUM)))
+        .map(
+            it ->
+                "%s in drive %s is another medium on this host than on host %s; if it is not meant for this guest, replace that file or eject it"
+                    .formatted(it.name(), it.drive(), kept.record().run().host()))
+        .toList();
   }
 
   private static DomainXml running(GuestArchive archive) throws IOException {

@@ -74,6 +74,8 @@ public record Request(
     FORCE,
     /** The addressee's own firmware state is chosen, in place of the recorded state. */
     LOCAL,
+    /** The firmware state that somebody has placed on the addressee is chosen. */
+    PLACED,
     /** A fetch accepts that the guest's images were replaced by other files. */
     ACCEPT_DISKS
   }

@@ -56,6 +56,11 @@ public record RequestOutcome(Code code, List<String> details, Optional<MoveCause
         "If guest %s is started on %s within an hour, it gets this host's UEFI variables and TPM"
             + " state, or empty ones if this host has none. That start DISCARDS the state in the"
             + " guest's record, and any newer state on another host."),
+    PLACED_FIRMWARE(
+        Severity.INFO,
+        "If guest %s is started on %s within an hour, it gets the UEFI variables or the TPM state"
+            + " that somebody has placed there, and its newest state for the rest. That start"
+            + " DISCARDS what the guest's record has instead of the placed files."),
     FIRMWARE_AT_RISK(
         Severity.INFO,
         "A disk that is encrypted with a key in the TPM, as by BitLocker, may then need its"

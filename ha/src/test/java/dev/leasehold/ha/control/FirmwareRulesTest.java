@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /** The firmware state after a restore of the storage, which the simulator does not play. */
@@ -38,10 +39,12 @@ class FirmwareRulesTest {
             List.of(
                 new FirmwareFiles.Copy(
                     FirmwareKind.UEFI_VARIABLES,
+                    "/nvram/web",
                     Optional.of(THEN),
                     true,
                     false,
                     FirmwareFiles.Recorded.PRESENT)),
+            Set.of(),
             Optional.of(backup),
             backup,
             Optional.empty());

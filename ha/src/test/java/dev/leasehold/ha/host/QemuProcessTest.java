@@ -14,7 +14,9 @@ import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.libvirt.domain.DomainStatus;
+import dev.leasehold.libvirt.domain.DomainXml;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -61,6 +63,43 @@ class QemuProcessTest {
         .isEqualTo(first.guest().identities());
     assertThat(next(Optional.of(first), image).guest().identities())
         .isNotEqualTo(first.guest().identities());
+  }
+
+  private GuestRecord next(Optional<GuestRecord> before, DomainXml running) throws Exception {
+    String status = "<domstatus state='running' pid='42'>%s</domstatus>".formatted(running.text());
+    QemuProcess process =
+        new QemuProcess(
+            new GuestFiles("g", DomainStatus.parse(status, dir).orElseThrow()),
+            ConfigFiles.of(ConfFile.empty("l"), ConfFile.empty("q")).config(),
+            _ -> {});
+    History history =
+        new History(
+            before,
+            false,
+            Optional.empty(),
+            Optional.empty(),
+            Definition.UNKNOWN,
+            Optional.empty());
+    return GuestRecord.of(process.describe(history), SampleRecords.of("g").run(), List.of());
+  }
+
+  @Test
+  void theRecordRemembersACdThatIsLeftOutOfARun() throws Exception {
+    Path iso = Files.writeString(dir.resolve("seed.iso"), "web");
+    String defined =
+        """
+        <domain type='kvm'><name>g</name><uuid>00000000-0000-4000-8000-000000000001</uuid><devices>
+        <disk device='cdrom'><source file='%s'/><target dev='sda'/><readonly/></disk></devices></domain>
+        """
+            .formatted(iso);
+    DomainXml xml = DomainXml.parse(defined.getBytes(StandardCharsets.UTF_8)).orElseThrow();
+    GuestRecord first = next(Optional.empty(), xml);
+    Files.writeString(iso, "dns");
+
+    GuestRecord.Traits without = next(Optional.of(first), xml.leavingOut("sda")).guest();
+    assertThat(without.identities()).hasSize(1).isEqualTo(first.guest().identities());
+    assertThat(without.paths()).hasSize(1).isEqualTo(first.guest().paths());
+    assertThat(next(Optional.of(first), xml.ejecting("sda")).guest().paths()).isEmpty();
   }
 
   /** QEMU's user can write the status file, and so could give it the name of another guest. */

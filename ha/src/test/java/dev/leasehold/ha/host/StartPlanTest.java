@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.SampleRecords;
@@ -12,10 +13,10 @@ import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainXml;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class StartPlanTest {
   @TempDir private Path top;
+  private final MediaProbe probe = new MediaProbe(Duration.ofMinutes(5));
   private Path disk;
   private Path iso;
   private Path directory;
@@ -65,7 +67,7 @@ class StartPlanTest {
 
   private StartPlan plan(GuestStore.RecordWithArchive guest, Optional<DomainXml> edited)
       throws IOException {
-    return StartPlan.of(guest, false, top, edited, new MediaProbe(Duration.ofMinutes(5)));
+    return StartPlan.of(guest, false, top, edited, probe);
   }
 
   @Test
@@ -93,11 +95,12 @@ class StartPlanTest {
 
   @Test
   void aCopyOfTheCdStaysInAndAnotherOrAMissingOneIsEjected() throws IOException {
+    recordTheCdAsLocal();
     Files.copy(Files.move(iso, top.resolve("real")), iso);
     assertThat(plan().xml()).contains("seed.iso");
     Files.writeString(iso, "dns");
     assertThat(plan().run().leftOut()).singleElement().asString().contains("is another medium");
-    assertThat(plan().persistent().orElseThrow()).doesNotContain("seed.iso");
+    assertThat(plan().persistent()).contains(xml);
     Files.delete(iso);
     assertThat(plan().run().leftOut())
         .containsExactly("drive sda is empty, because " + iso + " is missing on this host");
@@ -107,20 +110,72 @@ class StartPlanTest {
     assertThat(plan().persistent()).as("the missing CD may come back").contains(xml);
   }
 
+  /** Records the CD as a file of the guest's last host. Until then it lies with the leases. */
+  private void recordTheCdAsLocal() {
+    List<DiskIdentity> identities =
+        kept.record().guest().identities().stream()
+            .map(
+                it ->
+                    it.type().equals(DiskIdentity.MEDIUM)
+                        ? new DiskIdentity(it.path(), it.type(), it.id(), 0, false)
+                        : it)
+            .toList();
+    kept =
+        new GuestStore.RecordWithArchive(
+            SampleRecords.withDisks(List.of(disk.toString()), identities), kept.archive());
+  }
+
   @Test
-  void aFetchedDefinitionLosesAnotherMediumAndKeepsAMissingOne() throws IOException {
-    List<String> notices = new ArrayList<>();
-    MediaProbe probe = new MediaProbe(Duration.ofMinutes(5));
-    assertThat(StartPlan.persistentToFetch(kept, top, probe, notices::add)).isEqualTo(xml);
+  void aCdThatWasMadeAnewOnTheShareOrOnTheGuestsOwnHostStaysIn() throws IOException {
+    Files.writeString(iso, "web, with a further key");
+    assertThat(plan().xml()).contains("seed.iso");
+
+    recordTheCdAsLocal();
+    assertThat(plan().xml()).doesNotContain("seed.iso");
+    assertThat(StartPlan.of(kept, true, top, Optional.empty(), probe).xml()).contains("seed.iso");
+  }
+
+  /** Records a run by another definition than the persistent one. */
+  private void recordARunOf(String running) throws IOException {
+    InputStream content = new ByteArrayInputStream(running.getBytes(UTF_8));
+    kept =
+        new GuestStore.RecordWithArchive(
+            kept.record(), kept.archive().with(Map.of(GuestArchive.RUNNING, content)));
+  }
+
+  @Test
+  void aCdThatWasLeftOutOfTheLastRunIsPutBackWhereItIsTheRightOne() throws IOException {
+    recordTheCdAsLocal();
+    Files.writeString(iso, "dns");
+    recordARunOf(plan().xml());
+    StartPlan afterCrash = StartPlan.of(kept, true, top, Optional.empty(), probe);
+    assertThat(afterCrash.xml()).doesNotContain("seed.iso");
+    assertThat(afterCrash.ejects()).isTrue();
+    recordARunOf(afterCrash.xml());
+
+    Files.writeString(iso, "web");
+    assertThat(plan().xml()).contains("seed.iso").doesNotContain("left-out");
+    assertThat(plan().ejects()).isFalse();
+  }
+
+  @Test
+  void aCdThatWasEjectedFromTheRunningGuestIsNotPutBack() throws IOException {
+    recordARunOf(DomainXml.parse(xml.getBytes(UTF_8)).orElseThrow().ejecting("sda").text());
+    assertThat(plan().xml()).doesNotContain("seed.iso");
+  }
+
+  @Test
+  void aFetchWarnsOfAnotherMediumAndNotOfAMissingOne() throws IOException {
+    recordTheCdAsLocal();
+    assertThat(StartPlan.otherMedia(kept, top, probe)).isEmpty();
     Files.delete(iso);
-    assertThat(StartPlan.persistentToFetch(kept, top, probe, notices::add)).isEqualTo(xml);
-    assertThat(notices).isEmpty();
+    assertThat(StartPlan.otherMedia(kept, top, probe)).isEmpty();
 
     Files.writeString(iso, "dns");
-    assertThat(StartPlan.persistentToFetch(kept, top, probe, notices::add))
-        .contains("'sda'")
-        .doesNotContain("seed.iso");
-    assertThat(notices).hasSize(1);
+    assertThat(StartPlan.otherMedia(kept, top, probe))
+        .singleElement()
+        .asString()
+        .contains("seed.iso");
   }
 
   @Test

@@ -106,7 +106,7 @@ public final class SampleRecords {
             none,
             none,
             identities,
-            List.of(),
+            identities.stream().map(it -> new PathLinks(it.path(), List.of())).toList(),
             "",
             Optional.empty(),
             0),

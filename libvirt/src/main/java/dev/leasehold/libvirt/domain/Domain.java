@@ -23,6 +23,7 @@ import java.util.stream.Stream;
  *     POOL/VOLUME}
  * @param leases the {@code <lease>} elements
  * @param nvram the file with the UEFI variables
+ * @param nvramTemplate the file of which libvirt makes new UEFI variables; empty if none is named
  * @param loader the path of the firmware; empty for the default BIOS
  * @param tpmState the file with the state of an emulated TPM, if libvirt chooses its path
  * @param media the paths of the {@code disks} that are read-only CDs or floppy disks
@@ -41,6 +42,7 @@ public record Domain(
     List<LeaseElement> leases,
     long memoryKiB,
     Optional<Path> nvram,
+    String nvramTemplate,
     String loader,
     Optional<Path> tpmState,
     List<String> media,
@@ -58,7 +60,13 @@ public record Domain(
   private static final Pattern LIBGUESTFS_APPLIANCE = Pattern.compile("guestfs-[a-z0-9]{16}");
 
   /** The directory in which libvirt keeps the states of emulated TPMs. */
-  private static final Path TPM_STATES = Path.of("/var/lib/libvirt/swtpm");
+  public static final Path TPM_STATES = Path.of("/var/lib/libvirt/swtpm");
+
+  /** The file with the state of a TPM 1.2, below the guest's directory in {@link #TPM_STATES}. */
+  public static final String TPM_1_STATE = "tpm1.2/tpm-00.permall";
+
+  /** Like {@link #TPM_1_STATE}, for a TPM 2.0. */
+  public static final String TPM_2_STATE = "tpm2/tpm2-00.permall";
 
   /** Things that matter when a guest is to be started on another host. */
   public enum Feature {
@@ -141,6 +149,7 @@ public record Domain(
               domain.all("devices", "lease").map(Domain::lease).toList(),
               domain.first("memory").map(it -> Long.parseLong(it.text().strip())).orElse(0L),
               domain.first("os", "nvram").flatMap(nvram -> nvram(nvram, sources)),
+              domain.first("os", "nvram").map(it -> it.attribute("template")).orElse(""),
               domain.textOf("os", "loader").strip(),
               tpmState(domain),
               disks.stream()
@@ -188,7 +197,7 @@ public record Domain(
   private static Optional<Path> tpmState(XmlElement domain) {
     return emulatedTpms(domain)
         .filter(backend -> !backend.has("source"))
-        .map(it -> it.is("version", "1.2") ? "tpm1.2/tpm-00.permall" : "tpm2/tpm2-00.permall")
+        .map(it -> it.is("version", "1.2") ? TPM_1_STATE : TPM_2_STATE)
         .map(TPM_STATES.resolve(UUID.fromString(domain.textOf("uuid").strip()).toString())::resolve)
         .findFirst();
   }

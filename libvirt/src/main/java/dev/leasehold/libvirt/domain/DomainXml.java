@@ -40,6 +40,9 @@ public final class DomainXml {
 
   private static final String AUTOMATIC_PORT = "-1";
 
+  /** The element in {@code <metadata>} that lists the drives whose medium a run lacks. */
+  private static final String LEFT_OUT = "leasehold:left-out";
+
   private final XmlElement root;
 
   /**
@@ -509,6 +512,61 @@ public final class DomainXml {
   /** Takes the medium out of a drive. */
   public DomainXml ejecting(String drive) {
     return changingDevices("disk", it -> drive(it).equals(drive) ? emptied(it) : it);
+  }
+
+  /**
+   * Takes the medium out of a drive for one run, and notes that in the metadata. libvirt keeps the
+   * note with the running guest, also in a migration, so the drive can later be told from one that
+   * a person or the guest has emptied.
+   */
+  public DomainXml leavingOut(String drive) {
+    String drives = (leftOutDrives() + " " + drive).strip();
+    XmlElement note =
+        new XmlElement(LEFT_OUT, Map.of("xmlns:leasehold", "urn:leasehold:run"), "", List.of())
+            .withAttribute("drives", drives);
+    XmlElement domain = ejecting(drive).root;
+    XmlElement metadata =
+        new XmlElement("metadata", Map.of(), "", List.of())
+            .withChildren(
+                Stream.concat(
+                    domain.childrenOf("metadata").filter(it -> !it.name().equals(LEFT_OUT)),
+                    Stream.of(note)));
+    return new DomainXml(
+        domain.withChildren(
+            Stream.concat(domain.without("metadata").children().stream(), Stream.of(metadata))));
+  }
+
+  /** Whether this is the definition of a run that has come from {@link #leavingOut}. */
+  public boolean hasLeftOutMedia() {
+    return !leftOutDrives().isEmpty();
+  }
+
+  private String leftOutDrives() {
+    return root.first("metadata", LEFT_OUT).map(it -> it.attribute("drives")).orElse("");
+  }
+
+  /**
+   * Undoes {@link #leavingOut} for each drive that is still empty. The media come from the
+   * persistent definition, because QEMU's user may have written this one. An image whose header can
+   * name a backing file stays out.
+   */
+  public DomainXml withLeftOutMediaOf(DomainXml defined) {
+    List<String> drives = List.of(leftOutDrives().split(" "));
+    DomainXml result = new DomainXml(root.changing("metadata", it -> it.without(LEFT_OUT)));
+    for (XmlElement wanted : defined.disks().filter(Domain::isMedium).toList()) {
+      if (drives.contains(drive(wanted)) && formats(wanted).allMatch(FLAT::contains)) {
+        result = result.changingDevices("disk", it -> refilled(it, wanted));
+      }
+    }
+    return result;
+  }
+
+  private static XmlElement refilled(XmlElement disk, XmlElement wanted) {
+    if (!drive(disk).equals(drive(wanted)) || !Domain.isMedium(disk) || !isEmpty(disk)) {
+      return disk;
+    }
+    XmlElement filled = emptied(disk).takingFrom(wanted, Set.of("driver", "source"));
+    return wanted.is("type", "") ? filled : filled.withAttribute("type", wanted.attribute("type"));
   }
 
   static XmlElement emptied(XmlElement disk) {

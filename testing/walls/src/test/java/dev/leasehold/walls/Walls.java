@@ -380,7 +380,9 @@ final class Walls {
       Set.of(
           "GuestStore",
           "SealedFiles",
+          "EmptyFirmware",
           "FirmwareFile",
+          "FirmwareLeftovers",
           "FirmwareState",
           "OpenFirmwareFiles",
           "LibvirtFiles",

@@ -74,9 +74,17 @@ final class FirmwareGuest {
     return name;
   }
 
+  private UUID uuid() {
+    return UUID.nameUUIDFromBytes(name.getBytes(UTF_8));
+  }
+
+  /** Returns the path of the file with the TPM's state. */
+  String tpmState() {
+    return "/var/lib/libvirt/swtpm/%s/tpm2/tpm2-00.permall".formatted(uuid());
+  }
+
   void defineOn(String host) {
-    UUID uuid = UUID.nameUUIDFromBytes(name.getBytes(UTF_8));
-    String xml = DEFINITION.formatted(name, uuid, FIRMWARE, TEMPLATE, disk);
+    String xml = DEFINITION.formatted(name, uuid(), FIRMWARE, TEMPLATE, disk);
     lab.sh(host, "virsh define /dev/stdin <<END\n" + xml + "END");
   }
 

@@ -37,6 +37,7 @@ class FirmwareStateTest {
             itIsDestroyedAndStartedElsewhereAtOnce();
             itIsForgotten();
             itIsUndefinedAndDefinedAgain();
+            itsTpmIsRestoredFromABackupOnTheOtherHost();
             itsVariablesAreResetOnPurpose();
           });
     }
@@ -88,6 +89,25 @@ class FirmwareStateTest {
 
     guest.startOn("a");
     checkAndWrite("a");
+  }
+
+  /** The stale variables of host b are no reason to ask, and are replaced by the newest ones. */
+  private void itsTpmIsRestoredFromABackupOnTheOtherHost() throws IOException {
+    String backup = lab.disk("tpm-backup");
+    int backedUp = guest.written();
+    lab.sh("a", "cp -p %s %s".formatted(guest.tpmState(), backup));
+    guest.writeOn("a");
+    guest.stopOn("a");
+    lab.sh("b", "cp -p %s %s".formatted(backup, guest.tpmState()));
+
+    assertThat(guest.tryStartOn("b").failed().output())
+        .contains("somebody has placed its TPM state in " + guest.tpmState(), "--firmware placed")
+        .doesNotContain("UEFI variables");
+    lab.leasehold("b", "guests", GUEST, "--firmware", "placed").succeeded();
+    guest.startOn("b");
+    assertThat(guest.readOn("b")).isEqualTo(new Numbers(guest.written(), backedUp));
+    guest.writeOn("b");
+    move("b", "a");
   }
 
   private void itsVariablesAreResetOnPurpose() throws IOException {

@@ -3,6 +3,8 @@ package dev.leasehold.simulator.failover;
 
 import dev.leasehold.ha.control.FirmwareChoice;
 import dev.leasehold.ha.control.FirmwareFiles;
+import dev.leasehold.ha.control.FirmwareFiles.Copy;
+import dev.leasehold.ha.control.FirmwareNotes;
 import dev.leasehold.ha.control.GuestNote;
 import dev.leasehold.ha.control.LocalDefinitions;
 import dev.leasehold.ha.record.Definition;
@@ -11,6 +13,7 @@ import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Namesake;
+import dev.leasehold.libvirt.leases.Guest;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.EnumMap;
@@ -24,12 +27,20 @@ import java.util.UUID;
 /**
  * libvirt's files on the own disk of a simulated host: definitions, UEFI variables and TPM states.
  */
-final class HostFiles implements LocalDefinitions {
+final class HostFiles implements LocalDefinitions, FirmwareNotes {
+  /** The value of a firmware file that an administrator has placed. No guest counts so far. */
+  static final int PLACED = 1_000_000;
+
   private final World world;
   private final FailoverHost host;
   private final Map<UUID, Defined> definitions = new TreeMap<>();
   private final Map<UUID, Map<FirmwareKind, FirmwareFile>> firmware = new TreeMap<>();
   private final Map<UUID, Choice> choices = new TreeMap<>();
+  private final Map<UUID, List<FirmwareKind>> inUse = new TreeMap<>();
+
+  /** When each leftover was written, by its path. */
+  private final Map<String, Instant> leftovers = new TreeMap<>();
+
   private long version;
 
   /** A persistent definition. */
@@ -217,6 +228,7 @@ final class HostFiles implements LocalDefinitions {
     Vm guest = SimArchive.of(packed, world).running().orElseThrow().guest();
     boolean isReadable = !guest.has(Vm.Trait.UNREADABLE_FIRMWARE);
     Map<FirmwareKind, FirmwareFile> files = isReadable ? firmwareOf(guest.uuid()) : Map.of();
+    inUse.put(guest.uuid(), List.copyOf(guest.firmwareKinds()));
     if (isReadable) {
       guest.opensFirmwareOn(host);
     }
@@ -247,6 +259,48 @@ final class HostFiles implements LocalDefinitions {
             Optional.ofNullable(files.get(kind))
                 .ifPresent(it -> content.firmware().put(kind, it.value())));
     return content.packed();
+  }
+
+  @Override
+  public FirmwareNotes firmwareNotes() {
+    return this;
+  }
+
+  private static String pathOf(Vm guest, FirmwareKind kind) {
+    return "/%s/%s".formatted(kind.part(), guest);
+  }
+
+  @Override
+  public void noteUse(Guest process, List<Copy> files) {
+    inUse.put(process.uuid(), files.stream().map(Copy::kind).toList());
+  }
+
+  @Override
+  public void noteEndOfUse(UUID guest) {
+    if (!inUse.containsKey(guest)
+        || host.daemon().filter(it -> it.libvirt().hasProcess(guest)).isPresent()) {
+      return;
+    }
+    for (FirmwareKind kind : inUse.remove(guest)) {
+      Optional.ofNullable(firmwareOf(guest).get(kind))
+          .ifPresent(it -> leftovers.put(pathOf(world.guest(guest), kind), it.written()));
+    }
+  }
+
+  @Override
+  public void noteLeftovers(List<Copy> files) {
+    files.forEach(file -> file.written().ifPresent(it -> leftovers.put(file.path(), it)));
+  }
+
+  @Override
+  public boolean isLeftover(UUID guest, Copy file) {
+    return inUse.getOrDefault(guest, List.of()).contains(file.kind())
+        || file.written().equals(Optional.ofNullable(leftovers.get(file.path())));
+  }
+
+  @Override
+  public Optional<String> keepCopy(UUID guest, Copy file) {
+    return Optional.of("/replaced" + file.path());
   }
 
   @Override
@@ -286,11 +340,27 @@ final class HostFiles implements LocalDefinitions {
               kind ->
                   new Copy(
                       kind,
+                      pathOf(started.guest(), kind),
                       Optional.ofNullable(files().get(kind)).map(FirmwareFile::written),
                       true,
                       false,
                       recorded(kind)))
           .toList();
+    }
+
+    @Override
+    public boolean hasUnknownContent(FirmwareKind kind) {
+      int value = files().get(kind).value();
+      boolean isUnknown = value != 0 && value != recorded.firmware().getOrDefault(kind, 0);
+      // This is asked only of files that are no leftovers.
+      if (isUnknown && value < PLACED) {
+        world
+            .scheduler()
+            .fail(
+                "needless-question",
+                "%s on %s counts as placed".formatted(pathOf(started.guest(), kind), host));
+      }
+      return isUnknown;
     }
 
     private Recorded recorded(FirmwareKind kind) {

@@ -452,9 +452,15 @@ public final class Scenario implements World.Driver {
       case "libvirt spoils status files" -> faults.get().add(SimLibvirt.Fault.SPOILS_STATUS);
       case "libvirt loses answers" -> faults.get().add(SimLibvirt.Fault.LOSES_ANSWERS);
       case "libvirt works" -> faults.get().clear();
+      case "gets UEFI variables from a backup" -> place(host, FirmwareKind.UEFI_VARIABLES);
+      case "gets a TPM state from a backup" -> place(host, FirmwareKind.TPM_STATE);
       case "loses its firmware files" -> world.guests().forEach(host.files()::removeFirmware);
       default -> throw new IllegalArgumentException("a host cannot: " + what);
     }
+  }
+
+  private void place(FailoverHost host, FirmwareKind kind) {
+    world.guests().forEach(it -> host.files().writeFirmware(it.uuid(), kind, HostFiles.PLACED));
   }
 
   private void virsh(FailoverHost host, String command, List<String> operands) {
@@ -537,7 +543,9 @@ public final class Scenario implements World.Driver {
                       : Request.Kind.CHOOSE_FIRMWARE,
                   guest.orElseThrow().uuid(),
                   Optional.empty(),
-                  operands.contains("local") ? Set.of(Request.Flag.LOCAL) : Set.of())
+                  operands.contains("local")
+                      ? Set.of(Request.Flag.LOCAL)
+                      : operands.contains("placed") ? Set.of(Request.Flag.PLACED) : Set.of())
               .orElseThrow();
       while (commands.replyTo(request).filter(Reply::isFinal).isEmpty()
           && world.violation().isEmpty()) {

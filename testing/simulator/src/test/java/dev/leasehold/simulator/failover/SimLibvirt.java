@@ -584,6 +584,10 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
         .anyMatch(it -> it.guest().uuid().equals(guest) && it.definition().name().equals(name));
   }
 
+  boolean hasProcess(UUID guest) {
+    return processes.stream().anyMatch(it -> it.guest().uuid().equals(guest));
+  }
+
   @Override
   public boolean isAlive(UUID guest, int pid) {
     return processes.stream()
