@@ -65,10 +65,25 @@ record PlacedFirmware(UUID guest, FirmwareFiles files, FirmwareNotes notes, List
         .orElse("");
   }
 
-  /** Says why a migration to this host is refused; empty if it overwrites no placed file. */
+  /**
+   * Copies a placed TPM state that a migration is about to overwrite, and returns a warning for it.
+   * A refusal would not save that state, because libvirt deletes it with the refused guest.
+   */
+  Optional<String> keepBeforeArrival(String name) {
+    return copies.stream()
+        .filter(it -> it.kind() == FirmwareKind.TPM_STATE && !it.isShared())
+        .findFirst()
+        .flatMap(it -> notes.keepCopy(guest, it))
+        .map(
+            it ->
+                "the migration of guest %s overwrites a TPM state that no run has left on this host; it is kept as %s"
+                    .formatted(name, it));
+  }
+
+  /** Says why a migration to this host is refused; empty if it overwrites no placed variables. */
   Optional<String> obstacleToArrival(String name, String host) {
     return copies.stream()
-        .filter(it -> !it.isShared())
+        .filter(it -> it.kind() == FirmwareKind.UEFI_VARIABLES && !it.isShared())
         .findFirst()
         .map(
             it ->

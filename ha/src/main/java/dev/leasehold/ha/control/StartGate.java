@@ -362,7 +362,7 @@ public final class StartGate {
     }
   }
 
-  /** Refuses a migration that would overwrite firmware state which somebody has placed here. */
+  /** Refuses a migration that would overwrite UEFI variables which somebody has placed here. */
   private void admitArrivingFirmware(Guest guest) throws LeaseFailure {
     Optional<GuestProcess> process =
         ports.processes().find(guest).filter(GuestProcess::hasFirmware);
@@ -381,6 +381,7 @@ public final class StartGate {
       if (obstacle.isPresent()) {
         throw LeaseFailure.unavailable(obstacle.get() + placed.keepBeforeRefusal());
       }
+      placed.keepBeforeArrival(guest.name()).ifPresent(ports::warn);
     } catch (ClusterKeyException e) {
       // A host without the key does not watch over firmware state, and its status says so.
     } catch (IOException e) {
