@@ -37,7 +37,12 @@ import java.util.function.Consumer;
  * @param starter starts the guest
  */
 record DemoLibvirt(DemoLibvirt.Starter starter)
-    implements LocalProcesses, LocalDefinitions, GuestStarts, GuestStarts.Restart, FirmwareFiles, FirmwareNotes {
+    implements LocalProcesses,
+        LocalDefinitions,
+        GuestStarts,
+        GuestStarts.Restart,
+        FirmwareFiles,
+        FirmwareNotes {
 
   /** Starts the demo's guest. */
   @FunctionalInterface

@@ -117,8 +117,8 @@ public final class GuestsCommand extends Subcommand {
       description =
           "Let the next start of GUEST on this host, within an hour, use UEFI variables and TPM"
               + " state that may not be the newest: \"recorded\" for those in its record, \"local\""
-              + " for this host's own, \"placed\" for only those files that somebody has put on this"
-              + " host, as from a backup. That start discards any newer state. GUEST must run"
+              + " for this host's own, \"placed\" for only those files that somebody has put on"
+              + " this host, as from a backup. That start discards any newer state. GUEST must run"
               + " nowhere.")
   Optional<FirmwareChoice> firmware = Optional.empty();
 

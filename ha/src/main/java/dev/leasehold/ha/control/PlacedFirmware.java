@@ -13,7 +13,7 @@ import java.util.stream.Collectors;
 /**
  * The firmware files of a guest that somebody has placed on this host, as by the restore of a
  * backup: no run here has left them, libvirt has not made them, and the guest's record has another
- * content (docs/decisions/0135-placed-firmware-state.md). The methods block for as long as the
+ * content (docs/decisions/0132-placed-firmware-state.md). The methods block for as long as the
  * storage of the files does.
  */
 record PlacedFirmware(UUID guest, FirmwareFiles files, FirmwareNotes notes, List<Copy> copies) {
