@@ -4,6 +4,8 @@ package dev.leasehold.ha.control;
 import dev.leasehold.ha.control.FirmwareFiles.Copy;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ondisk.ShellWord;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -17,6 +19,7 @@ import java.util.stream.Collectors;
  * storage of the files does.
  */
 record PlacedFirmware(UUID guest, FirmwareFiles files, FirmwareNotes notes, List<Copy> copies) {
+  private static final Duration JUST_CREATED = Duration.ofSeconds(10);
 
   /** Examines the files of a guest. */
   static PlacedFirmware among(FirmwareFiles files, UUID guest, Ports ports) {
@@ -69,15 +72,22 @@ record PlacedFirmware(UUID guest, FirmwareFiles files, FirmwareNotes notes, List
    * Copies a placed TPM state that a migration is about to overwrite, and returns a warning for it.
    * A refusal would not save that state, because libvirt deletes it with the refused guest.
    */
-  Optional<String> keepBeforeArrival(String name) {
-    return copies.stream()
-        .filter(it -> it.kind() == FirmwareKind.TPM_STATE && !it.isShared())
-        .findFirst()
-        .flatMap(it -> notes.keepCopy(guest, it))
-        .map(
-            it ->
-                "the migration of guest %s overwrites a TPM state that no run has left on this host; it is kept as %s"
-                    .formatted(name, it));
+  Optional<String> keepBeforeArrival(String name, Instant now) {
+    for (Copy file : copies) {
+      if (file.kind() == FirmwareKind.TPM_STATE && !file.isShared()) {
+        Optional<String> kept = notes.keepCopy(guest, file);
+        // libvirt creates a state for the arriving guest, and does not always log that.
+        if (file.written().orElseThrow().isBefore(now.minus(JUST_CREATED))) {
+          return Optional.of(
+              "the migration of guest %s overwrites the TPM state that somebody has placed at %s; %s"
+                  .formatted(
+                      name,
+                      file.path(),
+                      kept.map("it is kept as "::concat).orElse("it cannot be copied")));
+        }
+      }
+    }
+    return Optional.empty();
   }
 
   /** Says why a migration to this host is refused; empty if it overwrites no placed variables. */

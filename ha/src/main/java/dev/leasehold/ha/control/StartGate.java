@@ -381,7 +381,7 @@ public final class StartGate {
       if (obstacle.isPresent()) {
         throw LeaseFailure.unavailable(obstacle.get() + placed.keepBeforeRefusal());
       }
-      placed.keepBeforeArrival(guest.name()).ifPresent(ports::warn);
+      placed.keepBeforeArrival(guest.name(), ports.now()).ifPresent(ports::warn);
     } catch (ClusterKeyException e) {
       // A host without the key does not watch over firmware state, and its status says so.
     } catch (IOException e) {

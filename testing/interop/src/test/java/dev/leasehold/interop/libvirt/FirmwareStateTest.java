@@ -95,10 +95,10 @@ class FirmwareStateTest {
   private void itsTpmIsRestoredFromABackupOnTheOtherHost() throws IOException {
     String backup = lab.disk("tpm-backup");
     int backedUp = guest.written();
-    lab.sh("a", "cp -p %s %s".formatted(guest.tpmState(), backup));
+    lab.sh("a", "cp %s %s".formatted(guest.tpmState(), backup));
     guest.writeOn("a");
     guest.stopOn("a");
-    lab.sh("b", "cp -p %s %s".formatted(backup, guest.tpmState()));
+    lab.sh("b", "cp %s %s; touch -d yesterday %2$s".formatted(backup, guest.tpmState()));
 
     assertThat(guest.tryStartOn("b").failed().output())
         .contains("somebody has placed its TPM state in " + guest.tpmState(), "--firmware placed")
