@@ -227,7 +227,9 @@ class LibvirtToolRuns {
     kvm1.ok(install + "before");
     mountFuse(kvm1, "/srv/nas");
 
-    kvm1.until(HostPair.SETUP + " --pool /srv/nas/images");
+    kvm1.until(
+        "echo y | script -qec '%s --pool /srv/nas/images' /dev/null"
+            .formatted(HostPair.SETUP.replace(" --yes", "")));
     kvm1.ok(install + "after");
 
     assertThat(kvm1.ok("virsh domblklist after")).contains("/srv/nas/images/default/after.qcow2");

@@ -12,6 +12,7 @@ import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -64,10 +65,12 @@ final class PoolPart {
 
   private final Plan plan;
   private final SetupHost machine;
+  private final boolean asks;
   private final Function<String, Sharing> sharing;
   private final Map<String, DefinedPool> pools;
 
-  private PoolPart(Plan plan, SetupHost machine, Function<String, Sharing> sharing) {
+  private PoolPart(Plan plan, SetupHost machine, boolean asks, Function<String, Sharing> sharing) {
+    this.asks = asks;
     this.plan = plan;
     this.machine = machine;
     this.sharing = sharing;
@@ -78,6 +81,7 @@ final class PoolPart {
    * Adds the pools that an option asks for, or else offers them if new guests get local disks.
    *
    * @param store the path of the lease store
+   * @param asks whether a person reads the plan, and is asked to confirm it
    * @param sharing tells whether other hosts see a path
    */
   static void addTo(
@@ -85,9 +89,10 @@ final class PoolPart {
       SetupHost machine,
       String store,
       Optional<String> wanted,
+      boolean asks,
       Function<String, Sharing> sharing)
       throws Failure {
-    PoolPart part = new PoolPart(plan, machine, sharing);
+    PoolPart part = new PoolPart(plan, machine, asks, sharing);
     if (wanted.isPresent()) {
       Path directory = Path.of(wanted.get()).toAbsolutePath().normalize();
       part.addSharedPool(directory.toString());
@@ -157,6 +162,11 @@ final class PoolPart {
           "the storage pool \"%s\" in %s is renamed to \"%s\"; its volumes keep their paths"
               .formatted(DEFAULT, present.directory().orElseThrow(), LOCAL),
           _ -> renameDefault(present));
+      if (hasVolumes(present)) {
+        plan.note(
+            "do not confirm this if Terraform manages a volume of the pool \"default\". It would"
+                + " DELETE that volume and make it anew, because the name of its pool changes.");
+      }
     } else if (Files.exists(renamedDefinition())) {
       plan.stepAfterJoin(
           "the former storage pool \"%s\" comes back as \"%s\"".formatted(DEFAULT, LOCAL),
@@ -202,7 +212,20 @@ final class PoolPart {
                   + " this command")
               .formatted(String.join(", ", guests)));
     }
+    if (hasVolumes(present) && !asks) {
+      return new Blocked(
+          "the storage pool \"default\" has volumes, and is renamed only if a person confirms"
+              + " that. Repeat this command without --yes");
+    }
     return new Possible();
+  }
+
+  private boolean hasVolumes(DefinedPool pool) {
+    try (Stream<Path> files = Files.list(machine.file(pool.directory().orElseThrow()))) {
+      return files.anyMatch(it -> !it.endsWith("lost+found"));
+    } catch (IOException e) {
+      return !(e instanceof NoSuchFileException);
+    }
   }
 
   /** Returns the guests that would lose a disk or a medium if the pool "default" were renamed. */

@@ -154,7 +154,7 @@ public final class SetupCommand extends Subcommand {
       Plan plan = planOfParts(site, choices, preparation);
       LocalPart.addTo(plan, site, local, proposed);
       new LibvirtPart(programs).addTo(plan, site, host, leases);
-      PoolPart.addTo(plan, machine, store.path(), options.pool, PoolPart::sharingOf);
+      PoolPart.addTo(plan, machine, store.path(), options.pool, !options.yes, PoolPart::sharingOf);
       noteStorage(plan, site, choices, host);
       terminal.print(plan.isEmpty() && recovery.stillAwaited().isPresent() ? "" : plan.text());
       if (options.dryRun) {

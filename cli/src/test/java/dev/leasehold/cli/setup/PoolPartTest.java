@@ -28,6 +28,7 @@ class PoolPartTest {
 
   private String failing = "no command";
   private String active = "";
+  private boolean asks = true;
 
   @TempDir Path root;
 
@@ -44,6 +45,7 @@ class PoolPartTest {
         new SetupHost(root, root, root, "kvm1", false, OptionalInt.empty(), virsh),
         "/nas/leases",
         pool,
+        asks,
         path -> path.startsWith("/nas") ? Sharing.SHARED : Sharing.LOCAL);
     return plan;
   }
@@ -153,6 +155,20 @@ class PoolPartTest {
     assertThat(plan.text()).contains("by its name: wiki.");
     execute(plan);
     assertThat(calls).contains("pool-autostart shared").noneMatch(it -> it.contains("default"));
+  }
+
+  @Test
+  void aDefaultPoolWithVolumesIsRenamedOnlyIfAPersonIsAsked() throws Exception {
+    define("default", "/srv/own");
+    asks = false;
+    assertThat(plan(POOL).text()).contains("is renamed to").doesNotContain("Terraform");
+
+    write("srv/own/base.qcow2", "");
+    execute(plan(POOL));
+    assertThat(calls).contains("pool-autostart shared").noneMatch(it -> it.contains("default"));
+
+    asks = true;
+    assertThat(plan(POOL).text()).contains("is renamed to", "Terraform");
   }
 
   @Test
