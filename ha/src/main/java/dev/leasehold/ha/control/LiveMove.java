@@ -68,6 +68,9 @@ final class LiveMove extends MoveAttempt {
 
   private volatile Phase phase = Phase.PREPARING;
 
+  /** How many exclusive leases the guest had before the migration. */
+  private final int leasesBefore;
+
   // The following fields are not saved, and so are empty in an attempt that is resumed.
   private Optional<GuestRecord> record = Optional.empty();
   private Optional<String> overcommitment = Optional.empty();
@@ -75,9 +78,6 @@ final class LiveMove extends MoveAttempt {
   private Optional<GuestMoves.PreparedMigration> prepared = Optional.empty();
   private Optional<MoveCause> failure = Optional.empty();
   private boolean isFailureTemporary;
-
-  /** How many exclusive leases the guest had before the migration. */
-  private int leasesBefore;
 
   /**
    * @param own the record of the process that is to migrate, if that process has one
@@ -101,11 +101,12 @@ final class LiveMove extends MoveAttempt {
   LiveMove(Move move, Fields saved) throws DamagedRecordException {
     super(move, saved);
     this.phase = saved.get("phase", Phase::valueOf);
+    this.leasesBefore = saved.find("leases", Integer::parseInt).orElse(0);
   }
 
   @Override
   Fields fields() {
-    return super.fields().put("phase", phase);
+    return super.fields().put("phase", phase).put("leases", leasesBefore);
   }
 
   @Override
@@ -361,7 +362,7 @@ final class LiveMove extends MoveAttempt {
   /**
    * Whether it is clear which host has the guest. libvirt leaves the source paused if it has missed
    * the destination's answer. The daemon then ends that process or resumes it, as soon as the
-   * leases prove which is right. It does neither for a guest that was suspended.
+   * leases prove which is right. The leases prove nothing while the guest stays suspended.
    */
   private boolean isDecided() throws IOException {
     Optional<GuestProcess> process = move.process();

@@ -18,9 +18,10 @@ public final class OldCopy {
 
   /** Says how to end a copy without a loss if libvirt refuses {@link #command}. */
   public static String lastResort(Guest copy) {
-    return ("If that lasts, suspend the guest on the host where it runs, and run on the host of the"
-            + " copy: kill -9 %d. libvirt then gives the guest's images to root, so run the chown"
-            + " that \"leasehold status\" shows within a minute, and only then resume the guest")
+    return ("If libvirt keeps refusing, suspend the guest on the host where it runs, and run on the"
+            + " host of the copy: kill -9 %d. libvirt then gives the guest's images to root."
+            + " Wait until \"leasehold status\" shows a chown for them, run it, and only then"
+            + " resume the guest")
         .formatted(copy.pid());
   }
 }

@@ -135,6 +135,10 @@ class SameDataLabTest {
     String _ = day.guest("cut");
     lab.virsh("b", "undefine", "cut").succeeded(); // It has another UUID there.
     day.start("a", "cut");
+    lab.virsh("a", "suspend", "cut").succeeded();
+    assertThat(lab.leasehold("a", "guests", "cut", "--end-copy").failed().output())
+        .contains("this is no old copy");
+    lab.virsh("a", "resume", "cut").succeeded();
 
     migrateWithoutAnswer("a", "b", "cut");
     lab.awaitLog("a", "the stale copy of guest cut");
