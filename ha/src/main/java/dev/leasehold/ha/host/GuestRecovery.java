@@ -230,6 +230,13 @@ public record GuestRecovery(
             .filter(it -> it.recorded() == FirmwareFiles.Recorded.PRESENT)
             .map(FirmwareFiles.Copy::kind)
             .collect(Collectors.toSet()));
+    // If the guest next runs elsewhere, these files must not pass for those that a person has
+    // placed.
+    new FirmwareLeftovers(state, Runnable::run, log)
+        .noteLeftovers(
+            firmware.copies().stream()
+                .filter(it -> it.recorded() == FirmwareFiles.Recorded.PRESENT)
+                .toList());
   }
 
   /**

@@ -33,8 +33,8 @@ final class HeldGuests {
       throw new IOException(
           "its storage was restored, and "
               + held.get().text("cause")
-              + "; compare its disks with the restored files, as recovery.md explains, and then run"
-              + " \"virsh start\" on this host");
+              + ". A start on files of two times destroys its file system, so first do what \"A"
+              + " guest that stays down\" in recovery.md says for that cause");
     }
   }
 

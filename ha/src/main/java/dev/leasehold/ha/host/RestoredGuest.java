@@ -132,12 +132,16 @@ public record RestoredGuest(
     return Stream.concat(Stream.of(chain.path()), chain.backing().stream());
   }
 
-  /** Returns the last writer of an image, if that is this guest. */
+  /**
+   * Returns the last writer of an image, if the image is this guest's own and no template. A rescue
+   * guest or guestfish may have been the last writer of a disk that this guest has left since.
+   */
   private Optional<LastWriter> ownUseOf(String image) {
+    boolean wasOwnDisk = record.filter(it -> it.guest().formerDisks().contains(image)).isPresent();
     return evidence.leases().stream()
         .filter(it -> it.disk().equals(image))
         .flatMap(it -> it.writer().stream())
-        .filter(it -> it.guest().equals(uuid))
+        .filter(it -> wasOwnDisk || it.guest().equals(uuid))
         .findFirst();
   }
 
@@ -188,6 +192,10 @@ public record RestoredGuest(
             disks,
             evidence.apart()::contains,
             "its disk %s is on another storage than its record, and may be of another time")
+        .or(
+            () ->
+                first(
+                    added, images::contains, "it has committed its overlay to %s after the backup"))
         .or(() -> first(added, exists, "it has used %s after the backup, which still exists"))
         .or(() -> first(here, exists.and(isUnknown), "its record does not know its image %s"))
         .or(() -> first(disks, this::wasGivenAway, "another guest has had its disk %s since"));

@@ -10,8 +10,10 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.lease.Member;
+import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.ondisk.LastWriter;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
@@ -149,6 +151,30 @@ class RestoredGuestTest {
     runOnOverlay(lease("/base", 5, OTHER, ""));
 
     assertThat(guest().doubt()).isEmpty();
+  }
+
+  @Test
+  void aFormerDiskIsNoTemplateEvenIfARescueGuestWasItsLastWriter() {
+    runOnOverlay(lease("/base", 5, OTHER, ""));
+    record = runOn("/base", 6).withDisksOf(definitionOn("/overlay"));
+
+    assertHeld("/overlay is from after the backup");
+  }
+
+  @Test
+  void aCommitAfterTheBackupIsNamedAsSuch() {
+    runOnOverlay(lease("/base", 5, GUEST, "/overlay"));
+    record = record.withDisksOf(definitionOn("/overlay"));
+    isCurrent = false;
+
+    assertHeld("it has committed its overlay to /base after the backup");
+  }
+
+  private static Domain definitionOn(String overlay) {
+    String xml =
+        "<domain><uuid>%s</uuid><devices><disk><source file='%s'/><backingStore><source"
+            + " file='/base'/></backingStore></disk></devices></domain>";
+    return Domain.parse(xml.formatted(GUEST, overlay), Path.of("/none")).orElseThrow();
   }
 
   @Test
