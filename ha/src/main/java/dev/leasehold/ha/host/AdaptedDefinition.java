@@ -53,7 +53,9 @@ record AdaptedDefinition(DomainXml xml, List<String> leftOut, Optional<String> b
         boolean couldBoot = !result.xml.hasNothingToBoot();
         String clause = emptyDrive(medium, fault.get().clause);
         if (fault.get() == Fault.OTHER_MEDIUM) {
-          clause += "; replace that file or eject it, because its next start there gets it";
+          clause +=
+              "; replace that file or eject it, because a start by hand would give that file to the"
+                  + " guest";
         }
         result = result.changedTo(result.xml.leavingOut(medium.drive()), clause);
         if (couldBoot && result.xml.hasNothingToBoot()) {

@@ -280,7 +280,10 @@ public record GuestStarter(
         how == RebootStart.CREATE
             ? byRecord(plan)
             : byDefinition(
-                record.uuid(), record.guest().name(), how == RebootStart.BOOT, List.of());
+                record.uuid(),
+                record.guest().name(),
+                how == RebootStart.BOOT,
+                StartPlan.withoutMediaOfLastRun(kept));
     // This follows the activation, because a pool of logical volumes lists only the active ones.
     Destination here = new Destination(libvirt);
     here.refreshPools(launch.definition().xml().text());

@@ -77,13 +77,8 @@ public record StartPlan(
 
     DiskIdentities here = new DiskIdentities(leases);
     Domain ran = interpret(run.xml());
-    // If a medium that the guest has had on this very host differs now, a person has made it anew.
-    List<String> hadHere =
-        isSameHost ? last.xml().media(POOLS_BESIDE).stream().map(Medium::name).toList() : List.of();
     List<DiskIdentity> had =
-        kept.record().guest().identities().stream()
-            .filter(it -> !hadHere.contains(it.path()))
-            .toList();
+        isSameHost ? withoutMediaOfLastRun(kept) : kept.record().guest().identities();
     run = run.withoutFaultyMedia(it -> here.faultOfMedium(it.name(), ran, had, probe));
 
     boolean ejects = !run.xml().media(POOLS_BESIDE).equals(media);
@@ -91,6 +86,20 @@ public record StartPlan(
     Optional<String> refusal =
         refusal(kept.record(), domain, isSameHost, leases, here).or(run::bootRefusal);
     return new StartPlan(run, domain, persistent, ejects, refusal);
+  }
+
+  /**
+   * Returns the identities that a start on the guest's last host compares. If a medium that the
+   * guest has had on that very host differs now, a person has made it anew. A medium that was left
+   * out there may still be that of another guest.
+   */
+  static List<DiskIdentity> withoutMediaOfLastRun(GuestStore.RecordWithArchive kept)
+      throws IOException {
+    List<String> had =
+        running(kept.archive()).media(POOLS_BESIDE).stream().map(Medium::name).toList();
+    return kept.record().guest().identities().stream()
+        .filter(it -> !had.contains(it.path()))
+        .toList();
   }
 
   /**
