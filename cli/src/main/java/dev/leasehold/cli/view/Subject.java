@@ -262,18 +262,21 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     if (disks.isEmpty()) {
       return Optional.empty();
     }
-    return readRecords(view, store -> ownerAmong(store.records(), rule, disks))
+    String here = view.clusterReport().map(it -> it.host().name()).orElse("");
+    return readRecords(view, store -> ownerAmong(store.records(), rule, disks, here))
         .map(refusal -> WhyAnswer.critical(Printable.line(refusal), ""));
   }
 
   private Optional<String> ownerAmong(
-      List<GuestRecord> records, DiskOwnership rule, List<String> disks) {
+      List<GuestRecord> records, DiskOwnership rule, List<String> disks, String here) {
     DiskAliases aliases = new DiskAliases(Path.of(directory.path()));
     return disks.stream()
         .flatMap(
             disk ->
                 aliases.usersOf(disk, records).stream()
                     .filter(it -> rule.isRival(it) && !GuestFiles.isDefined(it.uuid()))
+                    .filter(
+                        it -> !it.run().host().equals(here) || !DiskOwnership.isKnownToItsHost(it))
                     .map(owner -> rule.refusal(owner, disk)))
         .findFirst();
   }

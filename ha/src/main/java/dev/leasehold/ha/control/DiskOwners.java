@@ -25,6 +25,12 @@ final class DiskOwners {
   /** On slow storage, the guest waits for so many further reads and writes of that host. */
   private static final int DELETION_TRANSFERS = 10;
 
+  /** How long a guest waits for the first listing of the records after a start of the daemon. */
+  private static final Duration LISTING_WAIT = Duration.ofSeconds(20);
+
+  /** On slow storage, the guest waits for so many further reads of that listing. */
+  private static final int LISTING_TRANSFERS = 50;
+
   private static final Duration POLL = Duration.ofMillis(500);
 
   private final Ports ports;
@@ -89,15 +95,26 @@ final class DiskOwners {
     }
   }
 
+  /**
+   * Returns the records as they were last listed. The first listing follows the host's join, so a
+   * start before that join is checked only when it has got its leases.
+   */
   private List<GuestRecord> records() throws IOException {
-    Optional<ClusterSnapshot> snapshot = cluster.snapshot();
-    return snapshot.isPresent() ? snapshot.get().facts().records() : ports.store().records();
+    long begun = ports.nanos();
+    while (cluster.last().isEmpty() && ports.cluster().member().isPresent()) {
+      if (ports.nanos() - begun
+          >= ports.cluster().extended(LISTING_WAIT, LISTING_TRANSFERS).toNanos()) {
+        throw new IOException("this host has not listed them since its daemon was started");
+      }
+      ports.tasks().sleep(POLL);
+    }
+    return cluster.last().map(it -> it.facts().records()).orElse(List.of());
   }
 
-  /** Whether the tools of this host know of a guest, or it has just been deleted here. */
+  /** Whether the tools of this host know whether a guest exists. */
   private boolean isKnownHere(GuestRecord other) {
     return ports.definitionOf(other).isPresent()
-        || (ports.ranHere(other) && other.guest().definition().definedOn().equals(ports.machine()));
+        || (ports.ranHere(other) && DiskOwnership.isKnownToItsHost(other));
   }
 
   /**

@@ -42,6 +42,15 @@ public record DiskOwnership(UUID uuid, String name, Optional<GuestRecord> own) {
     return !other.guest().definition().hardware().equals(Hardware.UNKNOWN) || other.wantsFailover();
   }
 
+  /**
+   * Whether the host of a guest's last run knows best whether that guest exists, because no other
+   * host has its definition. There the guest is either defined, or transient, or just deleted.
+   */
+  public static boolean isKnownToItsHost(GuestRecord other) {
+    String definedOn = other.guest().definition().definedOn();
+    return definedOn.isEmpty() || definedOn.equals(other.run().machine());
+  }
+
   /** Tells an administrator whose disk it is, and how to continue. */
   public String refusal(GuestRecord owner, String disk) {
     String other = owner.guest().name();
