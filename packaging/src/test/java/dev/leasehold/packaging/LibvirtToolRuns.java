@@ -203,7 +203,8 @@ class LibvirtToolRuns {
             .formatted(template));
     kvm1.ok("virsh start thin && virsh destroy thin");
     guest.define(kvm1, "");
-    kvm1.ok(GUESTFISH + "--ro -d thin run");
+    // The appliance gets the template by the guest's record, which the daemon lists every 2 s.
+    kvm1.until(GUESTFISH + "--ro -d thin run");
     kvm1.ok("virsh start thin");
   }
 

@@ -40,6 +40,7 @@ final class Rivals {
     if (!cluster.settings().withLeasehold()) {
       return;
     }
+    awaitRemovalOfBrokenBitmaps(guest);
     String before = checks.checksums(guest);
     Result result = host.tryVirsh(command);
     if (result.ok()) {
@@ -57,6 +58,19 @@ final class Rivals {
     if (!lostItsReason && !result.out().contains(guest.directory)) {
       throw new Finding(
           "the refusal names no disk: %s# virsh %s\n%s".formatted(host, command, result.out()));
+    }
+  }
+
+  /**
+   * After a crash or a power cut, the daemon has the guest's own QEMU remove the bitmaps that are
+   * broken. That writes to the image, and must not be blamed on a refused command.
+   */
+  private void awaitRemovalOfBrokenBitmaps(Guest guest) {
+    if (guest.state == State.RUNNING) {
+      String query = "qemu-monitor-command %s query-block".formatted(guest.name);
+      cluster.await(
+          "the daemon removes the broken bitmaps",
+          () -> !guest.host.tryVirsh(query).out().contains("\"inconsistent\":true"));
     }
   }
 
