@@ -228,7 +228,11 @@ public final class StartGate {
         // An older record, or none, only allows fewer files.
       }
     }
-    List<PathLinks> _ = checkFiles(guest, process, last.filter(GuestRecord::hasRun));
+    List<PathLinks> links = checkFiles(guest, process, last.filter(GuestRecord::hasRun));
+    if (!process.migrates()) {
+      // Like a boot, a revert uses this host's firmware files at once, even if it stays paused.
+      runs.markStartChecked(guest.pid(), links);
+    }
     if (ports.settings().restarts().isOn() && process.copiesStorage()) {
       owners.checkStart(process, last);
     }
