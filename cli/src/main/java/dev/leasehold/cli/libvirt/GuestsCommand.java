@@ -482,12 +482,7 @@ public final class GuestsCommand extends Subcommand {
       for (Guest guest : guests) {
         Optional<GuestHistory> history = guest.uuid().map(byUuid::get);
         Optional<Instant> paused = history.flatMap(GuestHistory::pausedUntil);
-        Guest row =
-            paused
-                .map(until -> "its failover is paused until " + ClockTime.of(until, now))
-                .or(() -> history.flatMap(GuestHistory::unfit))
-                .map(guest::because)
-                .orElse(guest);
+        Guest row = history.map(it -> withNoteOfRecord(guest, it, now)).orElse(guest);
         rows.add(row);
         List<Instant> restarts = history.map(GuestHistory::restarts).orElse(List.of());
         all.add(new GuestJson(row, history.map(GuestHistory::since), restarts, paused));
@@ -511,6 +506,18 @@ public final class GuestsCommand extends Subcommand {
                     .orElse("no guest is known in " + directory + advice + "\n"));
       }
     }
+  }
+
+  /**
+   * Adds to a guest's row what its record says about a failover. The daemon's reason why a guest is
+   * down stays, because it says what to do.
+   */
+  static Guest withNoteOfRecord(Guest guest, GuestHistory history, Instant now) {
+    if (history.pausedUntil().isPresent() && guest.state() != Guest.State.FAILED) {
+      return guest.because(
+          "its failover is paused until " + ClockTime.of(history.pausedUntil().get(), now));
+    }
+    return guest.cause().isEmpty() ? history.unfit().map(guest::because).orElse(guest) : guest;
   }
 
   /**

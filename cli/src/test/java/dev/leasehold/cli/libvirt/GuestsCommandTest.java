@@ -8,6 +8,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.Report.Guest.State;
+import dev.leasehold.report.status.GuestHistory;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -46,6 +47,20 @@ class GuestsCommandTest {
   @Test
   void theRowOfAnotherHostThanTheRecordsDoesNotCount() {
     assertThat(stateBeside(row(WEB.uuid(), State.FAILING_OVER, "former"))).isEqualTo(State.UNKNOWN);
+  }
+
+  @Test
+  void theRecordDoesNotReplaceTheDaemonsAdviceForAGuestThatIsDown() {
+    Guest down = row(WEB.uuid(), State.FAILED, "kvm1").because("a block job; find its images");
+    Guest stopped = row(WEB.uuid(), State.STOPPED, "kvm1");
+    for (Optional<Instant> pause : List.of(Optional.<Instant>empty(), Optional.of(Instant.EPOCH))) {
+      GuestHistory history =
+          new GuestHistory(WEB.uuid(), Instant.EPOCH, List.of(), pause, Optional.of("a block job"));
+
+      assertThat(GuestsCommand.withNoteOfRecord(down, history, Instant.EPOCH)).isEqualTo(down);
+      assertThat(GuestsCommand.withNoteOfRecord(stopped, history, Instant.EPOCH).cause())
+          .startsWith(pause.isPresent() ? "its failover is paused" : "a block job");
+    }
   }
 
   @Test
