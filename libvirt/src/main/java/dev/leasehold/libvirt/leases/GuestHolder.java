@@ -572,8 +572,11 @@ final class GuestHolder {
     // A running guest writes even if it is refused. At a switch-over, "running" may be outdated.
     if (memory.hasGaps() && (!needs.runs() || status.is(Operation.MIGRATION_OUT))) {
       // The file of the override is not read during the downtime of a migration.
-      memory.requireCurrent(
-          ownLeases(needs), !status.migrates() && services.isResumeForced().test(guest));
+      boolean isOverridden = !status.migrates() && services.isResumeForced().test(guest);
+      memory.requireCurrent(ownLeases(needs), isOverridden);
+      if (isOverridden) {
+        pause.overridden();
+      }
       memory.cpusRun();
       saveMemo();
     }

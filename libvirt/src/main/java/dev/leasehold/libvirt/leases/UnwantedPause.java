@@ -92,6 +92,11 @@ final class UnwantedPause {
     }
   }
 
+  /** Notes that an administrator resumes the guest by an override, so that the daemon does not. */
+  void overridden() {
+    wasRefused = false;
+  }
+
   /** Whether the guest is paused although no person wants that, and libvirt will not resume it. */
   boolean isLeftPaused(DomainStatus status) {
     boolean isUnwanted =

@@ -711,6 +711,8 @@ class LeasesOfProcessesTest {
     override.grant(source.guest(), processes.self());
     assertThat(source.acquire(disk)).isEqualTo(GRANTED);
     override.withdraw(source.guest());
+    // The status file still shows the pause. The daemon must leave this resume to the command.
+    eventually(".*NOT_RESUMED forced: .*virsh resume forced.*", this::problems);
     source.is(RUNNING, disk).release(disk);
     assertThat(source.is(SUSPENDED, disk).acquire(disk)).as("a later pause").isEqualTo(GRANTED);
     assertThat(resumed).doesNotContain("forced");
