@@ -124,9 +124,16 @@ final class StopRecorder {
         && record.firmware().map(FirmwareVersion::isFinal).orElse(true);
   }
 
-  /** Whether the recorded run has ended, and no live host is restarting the guest. */
+  private Optional<MembershipView> hosts() {
+    return cluster.snapshot().map(ClusterSnapshot::hosts);
+  }
+
   private boolean isOver(GuestRecord record) {
-    Optional<MembershipView> hosts = cluster.snapshot().map(ClusterSnapshot::hosts);
+    return isOver(record, hosts());
+  }
+
+  /** Whether the recorded run has ended, and no live host is restarting the guest. */
+  private static boolean isOver(GuestRecord record, Optional<MembershipView> hosts) {
     return (record.run().end() != End.NONE
             || hosts.filter(it -> RecordedLeases.liveness(record, it).isGone()).isPresent())
         && record
@@ -140,7 +147,7 @@ final class StopRecorder {
    * read too, because the destination of a migration may be late with its record.
    */
   boolean isShutOffHere(GuestRecord record) throws IOException {
-    Optional<MembershipView> hosts = cluster.snapshot().map(ClusterSnapshot::hosts);
+    Optional<MembershipView> hosts = hosts();
     return isOwnRun(record)
         && isOver(record)
         && !record.wantsFailover()
@@ -221,7 +228,10 @@ final class StopRecorder {
   private boolean update(
       GuestRecord known, Optional<Definition.Local> defined, Optional<DefinitionVersion> read)
       throws IOException {
+    // Other tasks change these two at any time. If a later value were remembered as compared, the
+    // record would never get it.
     Optional<GuestNote.Ending> ending = ledger.note().ending();
+    Optional<MembershipView> hosts = hosts();
     Optional<RecordWithArchive> stored = ledger.readKept().filter(it -> it.record().equals(known));
     if (stored.isEmpty()) {
       return false;
@@ -266,11 +276,8 @@ final class StopRecorder {
       }
       ofRun.ifPresent(it -> report(known, it.cause()));
     }
-    boolean isEndingUnchanged = ledger.note().ending().equals(ending);
-    compared =
-        isEndingUnchanged
-            ? Optional.of(new Compared(inputs(next.record(), read), files, copies))
-            : Optional.empty();
+    Inputs used = new Inputs(next.record(), isOver(next.record(), hosts), ending, read);
+    compared = Optional.of(new Compared(used, files, copies));
     return true;
   }
 
