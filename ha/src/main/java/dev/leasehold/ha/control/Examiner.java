@@ -92,8 +92,9 @@ record Examiner(Ports ports, GuestLedger ledger) {
             store.policy(record.run().machine()),
             store.policy(ports.machine()));
     LeaseEvidence leases = LeaseEvidence.read(record, hosts, ports.cluster());
+    // A destination whose CPUs have never run leaves the leases untouched.
     boolean mayHaveMigrated =
-        !leases.coversAll(record)
+        (record.run().end() == End.MIGRATED || !leases.coversAll(record))
             && !record.hasRestartAttempt()
             && record.run().end() != End.ON_PURPOSE;
     boolean isTakenInHand = leases.liveSuccessors().isEmpty() && isTakenInHand(record);
