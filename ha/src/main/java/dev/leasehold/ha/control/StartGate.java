@@ -102,7 +102,10 @@ public final class StartGate {
         || controller.inProgress() == Action.START_AFTER_OUTAGE;
   }
 
-  /** Notes that a process is the destination of a migration. Does not block on shared storage. */
+  /**
+   * Notes that a process is the destination of a migration. Call this after {@link #continues},
+   * which reads the record that names the source. Does not block on shared storage.
+   */
   public void arrives(Guest guest) {
     controller.expectArrival(guest);
     ports.definitions().forgetFirmwareChoice(guest.uuid());

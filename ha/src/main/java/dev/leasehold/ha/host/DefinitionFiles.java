@@ -82,7 +82,10 @@ public final class DefinitionFiles implements LocalDefinitions {
     this.log = log;
   }
 
-  /** Takes up the notes of firmware files. The host's own daemon calls this once, if it has HA. */
+  /**
+   * Opens the notes that say which firmware files on this host are leftovers. The host's own daemon
+   * calls this once, if it has HA.
+   */
   public void openFirmwareNotes() {
     leftovers.open(GuestFiles.VARIABLES, Domain.TPM_STATES);
   }

@@ -304,7 +304,7 @@ public final class DiskLeases implements AutoCloseable {
       callListener(guest, () -> startListener.admit(guest));
     }
     if (status.isEmpty()) {
-      // Other clients of the socket have neither of these files.
+      // Other clients of the socket have neither a status file nor a pid file of libvirt.
       if (LibvirtFiles.written(world.guests(), guest.name()).isPresent()
           || LibvirtFiles.hasPid(world.guests(), guest.name(), guest.pid())) {
         startListener.startsUnchecked(guest);
@@ -313,14 +313,14 @@ public final class DiskLeases implements AutoCloseable {
     }
     List<GrantedLease> inherited = holders.claimInheritance(guest);
     try {
-      if (status.get().is(Operation.MIGRATION_IN)) {
-        startListener.arrives(guest);
-      }
       boolean isWitnessed = !isLocal && !status.get().migrates() && inherited.isEmpty();
       if (isWitnessed && status.get().is(Operation.START)) {
         callListener(guest, () -> startListener.starts(guest, status.get()));
       } else if (!isLocal) {
         callListener(guest, () -> startListener.continues(guest, status.get()));
+      }
+      if (status.get().is(Operation.MIGRATION_IN)) {
+        startListener.arrives(guest);
       }
       holder.start(status.get(), inherited);
       if (isWitnessed && keepsRecords()) {

@@ -247,8 +247,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     run(
         qemu,
         () -> {
-          daemon.gate(qemu, gate -> gate.arrives(qemu.named()));
           daemon.gate(qemu, gate -> gate.continues(qemu.named(), SimGuestProcess.of(world, qemu)));
+          daemon.gate(qemu, gate -> gate.arrives(qemu.named()));
           daemon.gateWithHa(qemu, gate -> gate.beforeArrival(qemu.named()));
           if (last == MigrationStep.ANNOUNCEMENT || !source.runs() || !qemu.process().alive()) {
             throw new IOException("the migration has failed");
