@@ -274,11 +274,14 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         .flatMap(
             disk ->
                 aliases.usersOf(disk, records).stream()
-                    .filter(it -> rule.isRival(it) && !GuestFiles.isDefined(it.uuid()))
-                    .filter(
-                        it -> !it.run().host().equals(here) || !DiskOwnership.isKnownToItsHost(it))
+                    .filter(it -> rule.isRival(it) && !isKnownOn(here, it))
                     .map(owner -> rule.refusal(owner, disk)))
         .findFirst();
+  }
+
+  private static boolean isKnownOn(String here, GuestRecord other) {
+    return DiskOwnership.isKnownHere(
+        other, GuestFiles.isDefined(other.uuid()), other.run().host().equals(here));
   }
 
   private interface RecordQuery<T> {

@@ -111,10 +111,9 @@ final class DiskOwners {
     return cluster.last().map(it -> it.facts().records()).orElse(List.of());
   }
 
-  /** Whether the tools of this host know whether a guest exists. */
   private boolean isKnownHere(GuestRecord other) {
-    return ports.definitionOf(other).isPresent()
-        || (ports.ranHere(other) && DiskOwnership.isKnownToItsHost(other));
+    return DiskOwnership.isKnownHere(
+        other, ports.definitionOf(other).isPresent(), ports.ranHere(other));
   }
 
   /**

@@ -156,7 +156,7 @@ public record RestoredGuest(
             "its record is from after the backup of its disk %s".formatted(lease.disk()));
       }
     }
-    return first(imagesOf(known), evidence.missing()::contains, "its image %s is missing");
+    return first(known.guest().images(), evidence.missing()::contains, "its image %s is missing");
   }
 
   private Optional<LeaseVersion> restoredVersionOf(RecordedLease lease) {
@@ -181,7 +181,7 @@ public record RestoredGuest(
       return Optional.of("it also uses a disk or a device of its host, which was not restored");
     }
     List<String> disks = known.guest().disks();
-    List<String> images = imagesOf(known);
+    List<String> images = known.guest().images();
     List<String> here = defined.map(Definition.Local::disks).orElse(List.of());
     List<String> last = evidence.lastSeen().getOrDefault(uuid, List.of());
     List<String> added = last.stream().filter(it -> !disks.contains(it)).toList();
@@ -205,11 +205,6 @@ public record RestoredGuest(
   private boolean wasGivenAway(String disk) {
     return !evidence.lastSeen().getOrDefault(uuid, List.of()).contains(disk)
         && evidence.lastSeen().values().stream().anyMatch(it -> it.contains(disk));
-  }
-
-  private static List<String> imagesOf(GuestRecord record) {
-    return Stream.concat(record.guest().disks().stream(), record.guest().backingImages().stream())
-        .toList();
   }
 
   private static Optional<String> first(

@@ -43,12 +43,17 @@ public record DiskOwnership(UUID uuid, String name, Optional<GuestRecord> own) {
   }
 
   /**
-   * Whether the host of a guest's last run knows best whether that guest exists, because no other
-   * host has its definition. There the guest is either defined, or transient, or just deleted.
+   * Whether the tools of this host know whether another guest exists, and so can warn of its disks.
+   * The host of that guest's last run knows best, unless another host has its definition: there the
+   * guest is either defined, or transient, or just deleted.
+   *
+   * @param isDefinedHere whether this host defines the other guest
+   * @param ranHere whether the other guest's last run was on this host
    */
-  public static boolean isKnownToItsHost(GuestRecord other) {
+  public static boolean isKnownHere(GuestRecord other, boolean isDefinedHere, boolean ranHere) {
     String definedOn = other.guest().definition().definedOn();
-    return definedOn.isEmpty() || definedOn.equals(other.run().machine());
+    return isDefinedHere
+        || (ranHere && (definedOn.isEmpty() || definedOn.equals(other.run().machine())));
   }
 
   /** Tells an administrator whose disk it is, and how to continue. */
