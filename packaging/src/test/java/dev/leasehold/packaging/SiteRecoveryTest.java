@@ -194,6 +194,10 @@ class SiteRecoveryTest {
     kvm1.ok("rm /srv/nas/web.overlay && cp -a /mnt/share/snapshot/web.qcow2 /srv/nas");
 
     assertThat(kvm1.ok(SETUP + " --recover")).contains("This host is recovered");
+    // Without this note, the recovered variables would later pass for those of a person's restore.
+    kvm1.ok(
+        "grep written=$(date -ur %s +%%FT%%T) /var/lib/leasehold/guests/firmware-files/file-*"
+            .formatted(VARIABLES));
     assertThat(kvm1.type("virsh start web").out()).contains("waits for kvm2");
     assertThat(kvm2.type(SETUP + " --recover").out()).contains("This host is recovered");
 

@@ -150,7 +150,10 @@ class GuestStarterTest implements Clock {
   void aGuestThatARecoveryHasLeftDownIsNotStarted() throws Exception {
     new HeldGuests(state).hold(LOST.uuid(), "its disk is older than its record");
 
-    assertThatThrownBy(() -> autostartWithSavedMemory("")).isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> autostartWithSavedMemory(""))
+        .isInstanceOf(IOException.class)
+        .hasMessageContainingAll("its disk is older than its record", "recovery.md")
+        .hasMessageNotContaining("virsh start");
 
     assertThat(calls).isEmpty();
   }

@@ -151,6 +151,9 @@ class StartPlanTest {
     StartPlan afterCrash = StartPlan.of(kept, true, top, Optional.empty(), probe);
     assertThat(afterCrash.xml()).doesNotContain("seed.iso");
     assertThat(afterCrash.ejects()).isTrue();
+    assertThat(StartPlan.withoutMediaOfLastRun(kept))
+        .as("what the restart after a reboot compares")
+        .anyMatch(it -> it.path().equals(iso.toString()));
     recordARunOf(afterCrash.xml());
 
     Files.writeString(iso, "web");
