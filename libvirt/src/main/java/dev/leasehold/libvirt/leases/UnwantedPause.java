@@ -51,6 +51,9 @@ final class UnwantedPause {
 
   private volatile boolean wasRefused;
 
+  /** Whether an administrator has overridden a doubt in this pause, and resumes the guest. */
+  private boolean isOverridden;
+
   UnwantedPause(GuestServices services, HeldLeases held, StaleMemory memory, String memo) {
     this.services = services;
     this.held = held;
@@ -68,6 +71,7 @@ final class UnwantedPause {
     if (needs.runs() || needs.status().filter(UnwantedPause::isPausedByPerson).isPresent()) {
       isMeantToRun = needs.runs();
       wasRefused = false;
+      isOverridden = false;
     }
     lackedLease &= !needs.runs();
   }
@@ -94,7 +98,7 @@ final class UnwantedPause {
 
   /** Notes that an administrator resumes the guest by an override, so that the daemon does not. */
   void overridden() {
-    wasRefused = false;
+    isOverridden = true;
   }
 
   /** Whether the guest is paused although no person wants that, and libvirt will not resume it. */
@@ -136,6 +140,12 @@ final class UnwantedPause {
       held.requireValid(lease);
     }
     memory.requireCurrent(own, /* isOverridden= */ false);
+    if (isOverridden) {
+      throw LeaseFailure.unavailable(
+          "--force-resume has accepted its memory state. If it stays paused, run on its host: virsh"
+              + " resume "
+              + ShellWord.of(held.guest().name()));
+    }
     boolean needsNoLease = !wasRefused && LEASES_KEPT.contains(status.reason());
     if (lackedLease || !hasOnlyLeased(needs, status) || (own.isEmpty() && !needsNoLease)) {
       throw memory.mayBeStale("one of its disks may have had no lease");

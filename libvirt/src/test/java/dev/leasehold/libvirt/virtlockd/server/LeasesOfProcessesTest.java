@@ -712,7 +712,7 @@ class LeasesOfProcessesTest {
     assertThat(source.acquire(disk)).isEqualTo(GRANTED);
     override.withdraw(source.guest());
     // The status file still shows the pause. The daemon must leave this resume to the command.
-    eventually(".*NOT_RESUMED forced: .*virsh resume forced.*", this::problems);
+    eventually(".*NOT_RESUMED forced: .*has accepted its memory.*", this::problems);
     source.is(RUNNING, disk).release(disk);
     assertThat(source.is(SUSPENDED, disk).acquire(disk)).as("a later pause").isEqualTo(GRANTED);
     assertThat(resumed).doesNotContain("forced");
