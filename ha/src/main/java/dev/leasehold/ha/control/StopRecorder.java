@@ -96,7 +96,7 @@ final class StopRecorder {
         || hasLeftItsDefinitionHere(record)
         || hasOwnFirmware(record)
         || ((record.firmware().isPresent() || record.isDeleted())
-            && isOver(record)
+            && isOver(record, hosts())
             && ledger.note().ending().isPresent());
   }
 
@@ -128,10 +128,6 @@ final class StopRecorder {
     return cluster.snapshot().map(ClusterSnapshot::hosts);
   }
 
-  private boolean isOver(GuestRecord record) {
-    return isOver(record, hosts());
-  }
-
   /** Whether the recorded run has ended, and no live host is restarting the guest. */
   private static boolean isOver(GuestRecord record, Optional<MembershipView> hosts) {
     return (record.run().end() != End.NONE
@@ -149,7 +145,7 @@ final class StopRecorder {
   boolean isShutOffHere(GuestRecord record) throws IOException {
     Optional<MembershipView> hosts = hosts();
     return isOwnRun(record)
-        && isOver(record)
+        && isOver(record, hosts)
         && !record.wantsFailover()
         && record.run().end() != End.MIGRATED
         && ports.definitions().find(ledger.uuid(), record.guest().name()).isPresent()
@@ -186,7 +182,7 @@ final class StopRecorder {
   }
 
   private Inputs inputs(GuestRecord record, Optional<DefinitionVersion> definition) {
-    return new Inputs(record, isOver(record), ledger.note().ending(), definition);
+    return new Inputs(record, isOver(record, hosts()), ledger.note().ending(), definition);
   }
 
   /**
@@ -228,8 +224,8 @@ final class StopRecorder {
   private boolean update(
       GuestRecord known, Optional<Definition.Local> defined, Optional<DefinitionVersion> read)
       throws IOException {
-    // Other tasks change these two at any time. If a later value were remembered as compared, the
-    // record would never get it.
+    // Other tasks change these two at any time. If another value were remembered as compared than
+    // the one that was used, the record would never get it.
     Optional<GuestNote.Ending> ending = ledger.note().ending();
     Optional<MembershipView> hosts = hosts();
     Optional<RecordWithArchive> stored = ledger.readKept().filter(it -> it.record().equals(known));
@@ -251,12 +247,12 @@ final class StopRecorder {
       }
       ofRun = ofRun.map(it -> it.because(GuestNote.Cause.ON_PURPOSE));
     }
-    GuestRecord base = afterFailedRestart(known);
+    GuestRecord base = afterFailedRestart(known, hosts);
     RecordWithArchive next =
         new RecordWithArchive(
             ofRun.isPresent() ? ended(base, ofRun.get()) : base, stored.get().archive());
     Optional<FirmwareVersion> version =
-        ofRun.isPresent() || isOver(base) ? ownVersion(base, ending) : Optional.empty();
+        ofRun.isPresent() || isOver(base, hosts) ? ownVersion(base, ending) : Optional.empty();
     Optional<FirmwareFiles> files =
         version.isPresent() ? Optional.of(ports.definitions().firmware(next)) : Optional.empty();
     List<FirmwareFiles.Copy> copies = files.map(FirmwareFiles::copies).orElse(List.of());
@@ -268,7 +264,7 @@ final class StopRecorder {
         return false;
       }
     }
-    next = withDefinition(next, defined);
+    next = withDefinition(next, defined, hosts);
     if (!next.record().equals(known)
         || next.archive().digest() != stored.get().archive().digest()) {
       if (!ledger.amend(known, next.record(), next.archive())) {
@@ -353,13 +349,14 @@ final class StopRecorder {
    * and the guest's former host may have newer state. A restart that has run would have replaced or
    * withdrawn the record.
    */
-  private GuestRecord afterFailedRestart(GuestRecord record) throws IOException {
+  private GuestRecord afterFailedRestart(GuestRecord record, Optional<MembershipView> hosts)
+      throws IOException {
     if (!record.hasRestartAttempt()
         || record.firmware().filter(it -> record.isOf(it.machine(), it.run())).isEmpty()
         || record.guest().unfitReason().isPresent()
         || hasOwnFirmware(record)
         || FirmwareRules.mayHaveMovedOn(record)
-        || !isOver(record)) {
+        || !isOver(record, hosts)) {
       return record;
     }
     FirmwareVersion recorded = record.firmwareVersion();
@@ -368,12 +365,8 @@ final class StopRecorder {
     if (writer.isEmpty()) {
       return record;
     }
-    MembershipView hosts =
-        cluster
-            .snapshot()
-            .orElseThrow(() -> new IOException("the hosts have not been read"))
-            .hosts();
-    return LeaseEvidence.read(record, hosts, ports.cluster()).coversAll(record)
+    MembershipView known = hosts.orElseThrow(() -> new IOException("the hosts have not been read"));
+    return LeaseEvidence.read(record, known, ports.cluster()).coversAll(record)
         ? record.with(recorded.newestAt(writer.get().since()))
         : record;
   }
@@ -493,7 +486,8 @@ final class StopRecorder {
    * are ignored, because they may be stale.
    */
   private RecordWithArchive withDefinition(
-      RecordWithArchive kept, Optional<Definition.Local> defined) throws IOException {
+      RecordWithArchive kept, Optional<Definition.Local> defined, Optional<MembershipView> hosts)
+      throws IOException {
     GuestRecord record = kept.record();
     Traits guest = record.guest();
     if (hasLeftItsDefinitionHere(record)) {
@@ -506,7 +500,7 @@ final class StopRecorder {
     }
     if (!isOwnRun(record)
         || record.wantsFailover()
-        || !isOver(record)
+        || !isOver(record, hosts)
         || record.run().end() == End.MIGRATED) {
       return kept;
     }
