@@ -24,10 +24,12 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
@@ -185,9 +187,10 @@ final class RunRecorder {
     }
     boolean isStale = alike.map(Compared::isStale).orElse(true);
     boolean hasFailed = true;
+    List<Object> recorded = new ArrayList<>();
     Optional<GuestRecord> record;
     try {
-      record = keep(guest, Optional.empty());
+      record = keep(guest, Optional.empty(), it -> recorded.add(it.outline()));
       isStale = false;
       hasFailed = false;
     } catch (ClusterKeyException e) {
@@ -202,7 +205,11 @@ final class RunRecorder {
       fail(guest, e);
       record = ledger.record();
     }
-    compared = Optional.of(new Compared(outline, details, record, isStale, hasFailed, now));
+    // A process that has changed meanwhile may change back, and must then be recorded again.
+    compared =
+        recorded.stream().allMatch(outline.ofProcess()::equals)
+            ? Optional.of(new Compared(outline, details, record, isStale, hasFailed, now))
+            : Optional.empty();
   }
 
   /**
@@ -211,6 +218,15 @@ final class RunRecorder {
    * @param newDisk see {@link GuestProcess.History#newDisk}
    */
   Optional<GuestRecord> keep(Guest guest, Optional<String> newDisk) throws IOException {
+    return keep(guest, newDisk, _ -> {});
+  }
+
+  /**
+   * @param beforeUpdate is given the process as it goes into the record
+   */
+  private Optional<GuestRecord> keep(
+      Guest guest, Optional<String> newDisk, Consumer<GuestProcess> beforeUpdate)
+      throws IOException {
     return ledger.exclusively(
         () -> {
           for (int updates = 0; updates < MAX_UPDATES; updates++) {
@@ -222,6 +238,7 @@ final class RunRecorder {
             if (process.isEmpty() || me.isEmpty() || detectCopy(guest, process.get(), stored)) {
               return stored;
             }
+            beforeUpdate.accept(process.get());
             Update update = new Update(guest, process.get(), me.get(), stored, newDisk);
             Optional<GuestRecord> after = update.make();
             if (!update.isOvertaken) {
