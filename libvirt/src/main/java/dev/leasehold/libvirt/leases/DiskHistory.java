@@ -218,22 +218,27 @@ final class DiskHistory {
   // ---- records, written while the guest holds the lease ----
 
   /**
-   * Brings the records in the leases of the guest's images up to date.
+   * Brings the records in the leases of the guest's images up to date. The backing files come
+   * first, because the process may exit at any moment. A recovery takes an overlay that has a
+   * writer, and that the image below does not name, for a file from after the backup.
    *
    * @param writes whether this process is to be recorded as the writer of the guest's disks
    * @return false if a record could not be written; the guest runs all the same
    */
   boolean update(GuestNeeds needs, GuestLeases leases, boolean writes) {
-    List<Runnable> jobs = new ArrayList<>();
+    List<Runnable> ofBackingFiles = new ArrayList<>();
+    List<Runnable> ofDisks = new ArrayList<>();
     AtomicBoolean isDone = new AtomicBoolean(true);
     for (Wanted wanted : needs.listed().values()) {
       Optional<Change> change = change(wanted, needs, writes).filter(it -> !isMade(it));
       Optional<Need> lease = change.flatMap(_ -> leases.heldFor(wanted).stream().findFirst());
       if (lease.isPresent()) {
+        List<Runnable> jobs = wanted instanceof Wanted.Backing ? ofBackingFiles : ofDisks;
         jobs.add(() -> isDone.compareAndSet(true, make(change.orElseThrow(), lease.get())));
       }
     }
-    services.world().tasks().runAll("records of " + guest, jobs);
+    services.world().tasks().runAll("records of " + guest, ofBackingFiles);
+    services.world().tasks().runAll("records of " + guest, ofDisks);
     return isDone.get();
   }
 

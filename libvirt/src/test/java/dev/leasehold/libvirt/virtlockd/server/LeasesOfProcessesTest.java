@@ -428,6 +428,40 @@ class LeasesOfProcessesTest {
     eventually(GRANTED, () -> start(one, "snap", "/srv/snap"));
   }
 
+  /** A recovery would take an overlay that only has its own record for one from after a backup. */
+  @Test
+  void afterASnapshotTheImageBelowLearnsOfTheOverlayFirst() throws Exception {
+    Qemu guest = Qemu.on(one, "ordered").boot("/srv/below");
+    guest.awaitIsLastWriter("/srv/below");
+    guest.is(SNAPSHOT_OF_PAUSED, "/srv/below");
+    assertThat(guest.acquire("/srv/above")).isEqualTo(GRANTED);
+    ResourceLocation below = guest.lease("/srv/below").orElseThrow().where();
+    List<String> overlaysBelow = new CopyOnWriteArrayList<>();
+    one.unanswered.set(
+        path -> {
+          if (path.endsWith(LeaseName.ofPath("/srv/above"))) {
+            overlaysBelow.add(overlayIn(below));
+          }
+          return false;
+        });
+    try {
+      guest.is(RUNNING, "/srv/above /srv/below").awaitHolds("/srv/below", SHARED);
+    } finally {
+      one.unanswered.set(_ -> false);
+    }
+
+    assertThat(overlaysBelow).as("when the overlay's record is written").endsWith("/srv/above");
+    guest.end();
+  }
+
+  private String overlayIn(ResourceLocation lease) {
+    try {
+      return two.manager.leases().lastWriter(lease).orElseThrow().overlay();
+    } catch (LeaseException e) {
+      return e.toString();
+    }
+  }
+
   /** Of a pull libvirt says nothing, and of the end of a commit between lower images. */
   @Test
   void blockJobsLeaveNothingBehind() throws Exception {
