@@ -10,14 +10,17 @@ import dev.leasehold.ha.record.GuestRecord.Traits;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.libvirt.domain.DomainXml;
 import dev.leasehold.libvirt.domain.TrustedDefinitions;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * Makes the record of a guest that is shut off follow its definition and its snapshots on this
@@ -49,14 +52,41 @@ record StoppedDefinition(LeaseholdConfig config, Path snapshots) {
                 .flatMap(GuestFiles::parse)
                 .map(GuestDisks::exclusive)
                 .equals(domain.map(GuestDisks::exclusive));
-    GuestRecord edited =
-        hasSameDisks ? record : record.withDisksOf(domain.get(), config.localDisks()::declares);
+    GuestRecord edited = record;
+    if (!hasSameDisks) {
+      List<String> unlisted = unlistedBackingFiles(domain.get(), kept.archive());
+      edited = record.withDisksOf(domain.get(), config.localDisks()::declares, unlisted);
+    }
     List<DiskIdentity> found = identities().ofStopped(domain.get(), record.guest().identities());
     long memory = GuestFiles.memoryOf(domain.get());
     Traits guest = edited.guest().examined(memory, found, hostBinding(record, domain.get()));
     return Optional.of(
         new RecordWithArchive(
             edited.with(guest), withSnapshots(kept.archive().withDefinition(xml))));
+  }
+
+  /**
+   * Returns the files that lay, in the guest's last run, below the last image that a definition
+   * lists for each disk. They must stay in the record, or another guest could write to them.
+   */
+  private static List<String> unlistedBackingFiles(Domain defined, GuestArchive archive)
+      throws IOException {
+    List<DomainDisk> ran =
+        archive
+            .xml(GuestArchive.RUNNING)
+            .flatMap(GuestFiles::parse)
+            .map(Domain::disks)
+            .orElse(List.of());
+    Set<String> below = new LinkedHashSet<>();
+    for (DomainDisk disk : defined.disks()) {
+      if (!disk.shared()) {
+        String last = disk.backing().isEmpty() ? disk.path() : disk.backing().getLast();
+        ran.forEach(it -> below.addAll(it.filesBelow(last)));
+      }
+    }
+    below.removeAll(GuestDisks.exclusive(defined));
+    below.removeAll(GuestDisks.belowExclusive(defined));
+    return List.copyOf(below);
   }
 
   private boolean counts(Domain domain, Definition.Local local, GuestRecord record) {

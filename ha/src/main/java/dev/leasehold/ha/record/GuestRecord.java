@@ -518,11 +518,17 @@ public record GuestRecord(
    * keeps the leases of the disks that the guest still has.
    */
   public GuestRecord withDisksOf(Domain defined) {
-    return withDisksOf(defined, disk -> !guest.unleasedDisks().contains(disk));
+    return withDisksOf(defined, disk -> !guest.unleasedDisks().contains(disk), List.of());
   }
 
-  /** Like {@link #withDisksOf(Domain)}, on a host that knows which disks are declared local. */
-  public GuestRecord withDisksOf(Domain defined, Predicate<String> isDeclaredLocal) {
+  /**
+   * Like {@link #withDisksOf(Domain)}, on the guest's own host.
+   *
+   * @param isDeclaredLocal whether the administrator has declared that no other host reaches a disk
+   * @param unlisted the backing files of the disks that the definition leaves to their headers
+   */
+  public GuestRecord withDisksOf(
+      Domain defined, Predicate<String> isDeclaredLocal, List<String> unlisted) {
     List<String> disks = GuestDisks.exclusive(defined);
     Traits edited =
         new Traits(
@@ -533,7 +539,7 @@ public record GuestRecord(
             guest.memory(),
             disks,
             GuestDisks.unprotected(defined, isDeclaredLocal),
-            GuestDisks.belowExclusive(defined),
+            Stream.concat(GuestDisks.belowExclusive(defined).stream(), unlisted.stream()).toList(),
             hasRun() ? leftFor(disks) : List.of(),
             guest.identities(),
             guest.paths(),

@@ -99,6 +99,38 @@ class DiskSuccessionTest {
   }
 
   @Test
+  void anEditKeepsTheBackingFilesThatOnlyTheHeadersOfTheRemainingDisksName() throws IOException {
+    String running = withBacking(withBacking(original, "system", "template"), "data", "seed");
+    kept =
+        new RecordWithArchive(
+            kept.record().withDisksOf(domain(running)),
+            kept.archive()
+                .with(
+                    Map.of(
+                        GuestArchive.RUNNING, new ByteArrayInputStream(running.getBytes(UTF_8)))));
+
+    assertThat(backingFilesAfter(xml(1024, "system", "data", "new")))
+        .containsExactly("template", "seed");
+    assertThat(backingFilesAfter(withBacking(xml(1024, "overlay", "data"), "overlay", "system")))
+        .containsExactly("system", "template", "seed");
+    assertThat(backingFilesAfter(xml(1024, "system"))).containsExactly("template");
+  }
+
+  private String withBacking(String xml, String disk, String backing) {
+    String source = "<source file='%s'/>";
+    return xml.replace(
+        source.formatted(images.resolve(disk)),
+        (source + "<backingStore>" + source + "</backingStore>")
+            .formatted(images.resolve(disk), images.resolve(backing)));
+  }
+
+  private List<String> backingFilesAfter(String xml) throws IOException {
+    return edit(xml).record().guest().backingImages().stream()
+        .map(it -> images.relativize(Path.of(it)).toString())
+        .toList();
+  }
+
+  @Test
   void anEditRecordsTheMemoryAndTheNewDisk() throws IOException {
     GuestRecord.Traits guest = edit(xml(2048, "overlay", "data")).record().guest();
     assertThat(guest.memory()).isEqualTo(2048);
