@@ -2,7 +2,6 @@
 package dev.leasehold.ha.host;
 
 import dev.leasehold.cluster.config.ConfigFiles;
-import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.libvirt.GuestDisks;
@@ -71,7 +70,11 @@ public final class BackingFiles {
   /** How much of an image is searched for that extension, which QEMU writes near the start. */
   private static final int HEADER_BYTES = 8192;
 
-  private BackingFiles() {}
+  private final SymbolicLinks links;
+
+  BackingFiles(SymbolicLinks links) {
+    this.links = links;
+  }
 
   /** Notes what {@link #asInLastRun} needs to know of a running guest, as XML. Does no I/O. */
   public static Optional<String> lastRun(DomainStatus status) {
@@ -85,17 +88,17 @@ public final class BackingFiles {
    *
    * @param ran the result of {@link #lastRun}; empty if the guest's last run is not known
    */
-  public static Vetted asInLastRun(DomainXml persistent, Optional<DomainXml> ran) {
+  Vetted asInLastRun(DomainXml persistent, Optional<DomainXml> ran) {
     Path guests = ConfigFiles.RUNNING_GUESTS;
     DomainXml wanted = ran.map(it -> persistent.withChainsOf(it, guests)).orElse(persistent);
     return new Vetted(wanted, wanted.openChain(guests).or(() -> hiddenDataFile(wanted)));
   }
 
   /**
-   * Whether a path names a regular file that lies beside an image or on shared storage, and that is
-   * no link.
+   * Whether a path names a regular file that lies beside an image or on its storage, and that is no
+   * link.
    */
-  private static boolean isPlainNeighbour(String file, String image) {
+  private boolean isPlainNeighbour(String file, String image) {
     Path path = SymbolicLinks.pathOf(file);
     return path.isAbsolute()
         && isWithinReach(file, image)
@@ -106,33 +109,47 @@ public final class BackingFiles {
   }
 
   /**
+   * Returns the images that an administrator has given to a guest, and has not taken from it since.
+   *
+   * @param defined the guest's persistent definition
+   * @param earlierRuns the definitions that it has run with
+   * @param formerDisks the disks that its record lists as former ones
+   */
+  static List<Image> trustedImages(
+      Optional<DomainXml> defined, List<DomainXml> earlierRuns, List<String> formerDisks) {
+    List<Image> images = new ArrayList<>();
+    defined.ifPresent(it -> it.chains(ConfigFiles.RUNNING_GUESTS).forEach(images::addAll));
+    for (DomainXml run : earlierRuns) {
+      for (List<Image> chain : run.chains(ConfigFiles.RUNNING_GUESTS)) {
+        boolean isDetached = !chain.isEmpty() && formerDisks.contains(chain.getFirst().name());
+        images.addAll(chain.subList(isDetached ? 1 : 0, chain.size()));
+      }
+    }
+    return images;
+  }
+
+  /**
    * Says why a new process must not open its images, if a header that somebody else can write names
    * a file of this host. Such a header may name any file that its writer has anyway, because an
    * administrator may have rebased an image while the guest was shut off.
    *
    * @param starting the definition that libvirt is starting, with the chains that it has found
-   * @param trusted the guest's persistent definition, and the definitions that it has run with
+   * @param trusted the result of {@link #trustedImages}
    * @param records the records of all guests
    * @param isDoubted says of an image whether its header may be forged
    */
-  static Optional<String> refusal(
+  Optional<String> refusal(
       DomainXml starting,
-      List<DomainXml> trusted,
+      List<Image> trusted,
       List<GuestRecord> records,
       Predicate<String> isDoubted) {
-    List<Image> images =
-        trusted.stream()
-            .flatMap(it -> it.chains(ConfigFiles.RUNNING_GUESTS).stream())
-            .flatMap(List::stream)
-            .toList();
-    Known known = new Known(images, records);
+    Known known = new Known(trusted, records);
     return starting.chains(ConfigFiles.RUNNING_GUESTS).stream()
         .flatMap(chain -> refusal(chain, known, isDoubted).stream())
         .findFirst();
   }
 
-  private static Optional<String> refusal(
-      List<Image> chain, Known known, Predicate<String> isDoubted) {
+  private Optional<String> refusal(List<Image> chain, Known known, Predicate<String> isDoubted) {
     // Doubt is passed down the chain. A forged header can name a local raw disk of the guest as a
     // qcow2 image, and the guest itself has then written the next header.
     List<String> doubted = new ArrayList<>();
@@ -162,11 +179,18 @@ public final class BackingFiles {
   /**
    * What nobody can have forged. In each method, {@code doubted} are the images that depend on the
    * file, and whose headers may be forged.
-   *
-   * @param images the images in the trusted definitions of the guest
-   * @param records the records of all guests
    */
-  private record Known(List<Image> images, List<GuestRecord> records) {
+  private final class Known {
+    /** The images in the trusted definitions of the guest. */
+    private final List<Image> images;
+
+    /** The records of all guests. */
+    private final List<GuestRecord> records;
+
+    Known(List<Image> images, List<GuestRecord> records) {
+      this.images = images;
+      this.records = records;
+    }
 
     boolean allowsBackingFile(Image file, List<String> doubted) {
       // guestfish and a rescue guest open another guest's disk, with that guest's backing files.
@@ -219,7 +243,7 @@ public final class BackingFiles {
   private static String foreignFile(String image, Image file, String element) {
     return ("the image %s depends on %s, which neither the guest's persistent definition nor its"
             + " record names. Whoever writes the shared storage could get that file by forging the"
-            + " image's header. If the file is right, base the image on a copy on the shared"
+            + " image's header. If the file is right, base the image on a copy on its own"
             + " storage, or name the file in the disk's %s with \"virsh edit\"; else find out who"
             + " has changed the image")
         .formatted(
@@ -229,7 +253,7 @@ public final class BackingFiles {
   }
 
   /** Like {@link #hiddenDataFile(Image, String)}, for each image of a definition. */
-  static Optional<String> hiddenDataFile(DomainXml definition) {
+  Optional<String> hiddenDataFile(DomainXml definition) {
     return definition.chains(ConfigFiles.RUNNING_GUESTS).stream()
         .flatMap(List::stream)
         .flatMap(image -> hiddenDataFile(image, image.name()).stream())
@@ -239,18 +263,18 @@ public final class BackingFiles {
   /**
    * Names an image whose header has an external data file that the definition lacks, as every
    * definition does before libvirt 10.10. QEMU itself opens that file, which may be a local disk or
-   * the UEFI variables of another guest. The writer of the header gains nothing by a file on shared
-   * storage, or by one beside the image that he can write.
+   * the UEFI variables of another guest. The writer of the header gains nothing by a file on the
+   * storage of the image that he can write.
    *
    * @param writable that image: this image itself, or the nearest one above it
    */
-  private static Optional<String> hiddenDataFile(Image image, String writable) {
+  private Optional<String> hiddenDataFile(Image image, String writable) {
     return image.format().equals("qcow2") && !image.isIndirect() && image.dataFile().isEmpty()
         ? dataFileRefusal(image.name(), writable)
         : Optional.empty();
   }
 
-  private static Optional<String> dataFileRefusal(String image, String writable) {
+  private Optional<String> dataFileRefusal(String image, String writable) {
     try {
       ByteBuffer header = headerOf(image);
       boolean hasDataFile =
@@ -260,8 +284,8 @@ public final class BackingFiles {
       return hasDataFile && !isPlainNeighbour(dataFileNameIn(header), writable)
           ? Optional.of(
               ("the image %s keeps its data in another file, which no definition names, and which"
-                   + " lies neither beside the image nor on shared storage; move that file there,"
-                   + " or find out who has changed the image")
+                      + " lies neither beside the image nor on its storage; move that file there,"
+                      + " or find out who has changed the image")
                   .formatted(image))
           : Optional.empty();
     } catch (IOException e) {
@@ -368,19 +392,16 @@ public final class BackingFiles {
   }
 
   /**
-   * Whether a backing file lies beside its disk or on shared storage, judged by the text of the
-   * paths. libvirt drops control characters from a path when it writes a status file, so with ".."
-   * the path that Leasehold sees may lead elsewhere than libvirt's.
+   * Whether a backing file lies beside its disk or on the storage of that disk, judged by the text
+   * of the paths. libvirt drops control characters from a path when it writes a status file, so
+   * with ".." the path that Leasehold sees may lead elsewhere than libvirt's.
    */
-  private static boolean isWithinReach(String image, String disk) {
+  private boolean isWithinReach(String image, String disk) {
     Path path = SymbolicLinks.pathOf(image);
     boolean isBesideDisk =
         Objects.equals(path.getParent(), SymbolicLinks.pathOf(disk).getParent())
             && !path.startsWith("/dev")
             && !path.endsWith("..");
-    return isBesideDisk
-        || SymbolicLinks.isShared(image)
-        || SymbolicLinks.isInExportsOf(image, disk, new DiskFacts())
-        || SymbolicLinks.isOnStorageMountOf(image, disk, new DiskFacts());
+    return isBesideDisk || links.isOnStorageOf(image, disk);
   }
 }

@@ -32,7 +32,6 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -367,15 +366,19 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
   Optional<String> foreignFile(
       List<byte[]> earlierRuns, List<GuestRecord> records, LeaseholdConfig config)
       throws IOException {
-    List<DomainXml> trusted = new ArrayList<>();
-    persistent().flatMap(it -> it.xml).ifPresent(trusted::add);
-    earlierRuns.forEach(xml -> DomainXml.parse(xml).ifPresent(trusted::add));
+    List<String> formerDisks =
+        records.stream()
+            .filter(it -> it.uuid().equals(uuid()))
+            .flatMap(it -> it.guest().formerDisks().stream())
+            .toList();
+    List<DomainXml> ran = earlierRuns.stream().flatMap(it -> DomainXml.parse(it).stream()).toList();
     SymbolicLinks links = new SymbolicLinks(Path.of(config.diskLeaseDir()));
-    return BackingFiles.refusal(
-        runningXml(),
-        trusted,
-        records,
-        image -> !config.localDisks().isLocal(image) && !links.isOnOwnDisk(image));
+    return new BackingFiles(links)
+        .refusal(
+            runningXml(),
+            BackingFiles.trustedImages(persistent().flatMap(it -> it.xml), ran, formerDisks),
+            records,
+            image -> !config.localDisks().isLocal(image) && !links.isOnOwnDisk(image));
   }
 
   /** Whether the guest is the appliance of a libguestfs program, such as guestfish. */

@@ -130,7 +130,8 @@ public record GuestStarter(
   public List<String> startAfterOutage(String name, String images) throws IOException {
     AdaptedDefinition adapted = adapt(requireDefinition(name), List.of());
     requireBootable(adapted);
-    Vetted vetted = BackingFiles.asInLastRun(adapted.xml(), parse(images));
+    Vetted vetted =
+        new BackingFiles(new SymbolicLinks(leases())).asInLastRun(adapted.xml(), parse(images));
     if (vetted.unfit().isPresent()) {
       throw new IOException(vetted.unfit().get() + BEWARE_OF_HEADERS);
     }

@@ -121,6 +121,6 @@ public final class OpenImages {
             .toList();
     return finder
         .refusal(found, links, QemuUid.ofThisHost())
-        .or(() -> BackingFiles.hiddenDataFile(next));
+        .or(() -> new BackingFiles(finder).hiddenDataFile(next));
   }
 }

@@ -16,6 +16,7 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -167,7 +168,7 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
 
   /** Whether every writer of shared storage who reaches a directory also reaches a file. */
   private boolean mayLead(Path directory, Path file) throws IOException {
-    if (isOnStorageMountOf(file.toString(), directory.toString(), facts)) {
+    if (isOnMountOf(file.toString(), directory.toString())) {
       return true;
     }
     Sharing sharing = Sharing.ofFile(directory.toString());
@@ -198,15 +199,16 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
     if (isInHiddenTmp(file)) {
       return true;
     }
-    Predicate<Path> isForeign =
-        place -> {
-          try {
-            return place.startsWith("/dev") || !isHostPrivate(place);
-          } catch (IOException e) {
-            return true;
-          }
-        };
-    return endOf(file, isForeign).filter(isForeign.negate()).isPresent();
+    return endOf(file, this::isForeign).filter(it -> !isForeign(it)).isPresent();
+  }
+
+  /** Whether a writer of shared storage may decide what this host sees at a path. */
+  private boolean isForeign(Path place) {
+    try {
+      return place.startsWith("/dev") || !isHostPrivate(place);
+    } catch (IOException e) {
+      return true;
+    }
   }
 
   /**
@@ -225,20 +227,27 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
     }
   }
 
-  /** Whether a path leads onto shared storage, and stays there by its text. */
-  static boolean isShared(String file) {
-    Predicate<Path> isShare = place -> Sharing.ofFile(place.toString()) == Sharing.SHARED;
-    return endOf(file, isShare).filter(isShare).isPresent();
+  /**
+   * Whether each writer of an image has a file anyway, because both are on the same storage. The
+   * links that this daemon sees on that storage can only make the answer "no", because a file
+   * server can show it links that libvirt does not see.
+   */
+  boolean isOnStorageOf(String file, String image) {
+    return isOnServerOf(file, image) || isOnMountOf(file, image) || isInExportsOf(file, image);
   }
 
-  /**
-   * Whether this host exports an image, and each of those exports has a file too. The writer of an
-   * inner export may have no access to the outer one.
-   */
-  static boolean isInExportsOf(String file, String image, DiskFacts facts) {
-    Set<Path> exports = LocalDisks.exportsOf(pathOf(image), facts);
-    Predicate<Path> isInAll = place -> LocalDisks.exportsOf(place, facts).containsAll(exports);
-    return !exports.isEmpty() && endOf(file, isInAll).filter(isInAll).isPresent();
+  /** Whether a file and an image are on one shared file system, or come from one NFS server. */
+  private boolean isOnServerOf(String file, String image) {
+    Optional<String> server = mountOf(image).flatMap(SymbolicLinks::serverOf);
+    return server.isPresent() && mountOf(file).flatMap(SymbolicLinks::serverOf).equals(server);
+  }
+
+  private static Optional<String> serverOf(Mount mount) {
+    if (Sharing.of(mount.type()) != Sharing.SHARED) {
+      return Optional.empty();
+    }
+    Optional<String> address = mount.isNfs() ? mount.option("addr") : Optional.empty();
+    return Optional.of(address.orElse(mount.device()));
   }
 
   /**
@@ -246,24 +255,73 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
    * Such a mount counts as one share even if its type does not say so, as with CIFS or FUSE. The
    * host's own exports have their own rule, {@link #isInExportsOf}.
    */
-  static boolean isOnStorageMountOf(String file, String image, DiskFacts facts) {
-    Mounts mounts = Mounts.below(facts.root());
-    Optional<Mount> mount = mounts.above(withoutLinks(image).toString());
-    if (mount.isEmpty() || !LocalDisks.exportsOf(pathOf(image), facts).isEmpty()) {
+  private boolean isOnMountOf(String file, String image) {
+    Optional<Mount> mount = mountOf(image);
+    if (mount.isEmpty() || !exportsOnTheWayTo(image).isEmpty()) {
       return false;
     }
     Path point = Path.of(mount.get().point());
-    if (HOST_DIRECTORIES.stream().anyMatch(it -> it.startsWith(point) || point.startsWith(it))) {
-      return false;
+    return HOST_DIRECTORIES.stream().noneMatch(it -> it.startsWith(point) || point.startsWith(it))
+        && mountOf(file).equals(mount);
+  }
+
+  /**
+   * Whether this host exports an image, and each of those exports has a file too. The writer of an
+   * inner export may have no access to the outer one.
+   */
+  private boolean isInExportsOf(String file, String image) {
+    Set<Path> exports = exportsOnTheWayTo(image);
+    Predicate<Path> isInAll = place -> LocalDisks.exportsOf(place, facts).containsAll(exports);
+    return !exports.isEmpty() && endOf(file, isInAll).filter(isInAll).isPresent();
+  }
+
+  /**
+   * Returns this host's exports that have a file, or a directory above it on its mount. The writer
+   * of such a directory decides where the path leads.
+   */
+  private Set<Path> exportsOnTheWayTo(String file) {
+    Set<Path> exports = new HashSet<>();
+    Path path = withoutOwnLinks(file).orElse(pathOf(file));
+    String mountPoint =
+        Mounts.below(facts.root()).above(path.toString()).map(Mount::point).orElse("/");
+    for (Path place = path;
+        place != null && place.startsWith(mountPoint);
+        place = place.getParent()) {
+      exports.addAll(LocalDisks.exportsOf(place, facts));
     }
-    // The mount must be reached by the text of the path, because the file server decides what this
-    // daemon sees of links. Another file system may be mounted below it.
-    return endOf(file, point::equals).equals(Optional.of(point))
-        && mounts.above(withoutLinks(file).toString()).equals(mount);
+    return exports;
+  }
+
+  /** Returns the mount of a file, unless a link on shared storage leads to another mount. */
+  private Optional<Mount> mountOf(String file) {
+    Optional<String> path = withoutOwnLinks(file).map(Path::toString);
+    if (path.isEmpty()) {
+      return Optional.empty();
+    }
+    Mounts mounts = Mounts.below(facts.root());
+    Optional<Mount> byText = mounts.above(path.get());
+    Optional<Mount> byLinks = mounts.above(withoutLinks(path.get()).toString());
+    return byText.equals(byLinks) ? byText : Optional.empty();
+  }
+
+  /** Resolves the links on the host's own disks, and takes the rest of a path by its text. */
+  private Optional<Path> withoutOwnLinks(String file) {
+    return walk(file, this::isForeign).map(it -> it.place().resolve(it.rest()));
   }
 
   private boolean isExported(Path place) {
     return !LocalDisks.exportsOf(place, facts).isEmpty();
+  }
+
+  /**
+   * Where a {@link #walk} has ended.
+   *
+   * @param rest the remainder of the path below that place, without "." and ".."
+   */
+  private record WalkEnd(Path place, Path rest) {}
+
+  private static Optional<Path> endOf(String file, Predicate<Path> isForeign) {
+    return walk(file, isForeign).map(WalkEnd::place);
   }
 
   /**
@@ -273,7 +331,7 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
    * @return empty if ".." leaves that directory again, if a part of the path cannot be examined, or
    *     if the path leads through /proc, which differs for each process
    */
-  private static Optional<Path> endOf(String file, Predicate<Path> isForeign) {
+  private static Optional<WalkEnd> walk(String file, Predicate<Path> isForeign) {
     List<Path> rest = namesOf(pathOf(file));
     Path reached = ROOT;
     try {
@@ -289,12 +347,12 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
           followed++;
         } else if (isForeign.test(next)) {
           Path below = rest.stream().reduce(Path.of(""), Path::resolve).normalize();
-          return Optional.of(next).filter(_ -> !below.startsWith(".."));
+          return below.startsWith("..") ? Optional.empty() : Optional.of(new WalkEnd(next, below));
         } else {
           reached = next;
         }
       }
-      return Optional.of(reached);
+      return Optional.of(new WalkEnd(reached, Path.of("")));
     } catch (IOException e) {
       return Optional.empty();
     }

@@ -10,6 +10,7 @@ import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainXml;
+import dev.leasehold.libvirt.domain.DomainXml.Image;
 import dev.leasehold.libvirt.domain.TrustedDefinitions.Vetted;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -23,6 +24,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class BackingFilesTest {
+  private static final BackingFiles RULE = new BackingFiles(new SymbolicLinks(Path.of("/proc")));
+
+  private static List<Image> imagesOf(DomainXml defined) {
+    return BackingFiles.trustedImages(Optional.of(defined), List.of(), List.of());
+  }
 
   private static byte[] withChain(String chain) {
     return ("<domain type='kvm'><name>g</name><uuid>00000000-0000-4000-8000-000000000001</uuid>"
@@ -39,7 +45,7 @@ class BackingFilesTest {
   }
 
   private static Vetted afterOutage(Optional<String> chain) {
-    return BackingFiles.asInLastRun(
+    return RULE.asInLastRun(
         DomainXml.parse(withChain("")).orElseThrow(),
         chain.flatMap(it -> DomainXml.parse(withChain(it))).map(DomainXml::disksOnly));
   }
@@ -49,12 +55,12 @@ class BackingFilesTest {
   }
 
   private static Optional<String> atStart(String found, String defined) {
-    return BackingFiles.refusal(xml(found), List.of(xml(defined)), List.of(), _ -> true);
+    return RULE.refusal(xml(found), imagesOf(xml(defined)), List.of(), _ -> true);
   }
 
   /** Checks a guest without a definition, on a host that shares only /share. */
   private static Optional<String> besideOwnDisks(DomainXml found, GuestRecord... records) {
-    return BackingFiles.refusal(found, List.of(), List.of(records), it -> it.startsWith("/share/"));
+    return RULE.refusal(found, List.of(), List.of(records), it -> it.startsWith("/share/"));
   }
 
   /** Returns the record of a guest that has run with a disk and its backing files. */
@@ -96,8 +102,7 @@ class BackingFilesTest {
     byte[] noted = BackingFiles.lastRun(status).orElseThrow().getBytes(StandardCharsets.UTF_8);
 
     Vetted next =
-        BackingFiles.asInLastRun(
-            DomainXml.parse(withChain("")).orElseThrow(), DomainXml.parse(noted));
+        RULE.asInLastRun(DomainXml.parse(withChain("")).orElseThrow(), DomainXml.parse(noted));
 
     assertThat(next.unfit()).isEmpty();
     assertThat(next.xml().text()).contains("/share/base");
@@ -205,8 +210,8 @@ class BackingFilesTest {
   @Test
   void aLocalImageThatAForgedHeaderNamesIsNotBelieved() {
     String chain = on("/local/scratch").replace("<backingStore/>", on("/local/other-guest"));
-    List<DomainXml> defined = List.of(overlay("/local/scratch", ""));
-    assertThat(BackingFiles.refusal(xml(chain), defined, List.of(), it -> it.startsWith("/share/")))
+    List<Image> defined = imagesOf(overlay("/local/scratch", ""));
+    assertThat(RULE.refusal(xml(chain), defined, List.of(), it -> it.startsWith("/share/")))
         .hasValueSatisfying(it -> assertThat(it).contains("/local/other-guest"));
   }
 
@@ -219,9 +224,22 @@ class BackingFilesTest {
     DomainXml found = DomainXml.parse(text.getBytes(StandardCharsets.UTF_8)).orElseThrow();
     List<GuestRecord> records = List.of(recordOf("/share/g.qcow2", "/var/lib/base"));
 
-    assertThat(BackingFiles.refusal(found, List.of(xml(on("/var/lib/base"))), records, _ -> true))
+    assertThat(RULE.refusal(found, imagesOf(xml(on("/var/lib/base"))), records, _ -> true))
         .hasValueSatisfying(it -> assertThat(it).contains("<dataStore>"));
-    assertThat(BackingFiles.refusal(found, List.of(found), records, _ -> true)).isEmpty();
+    assertThat(RULE.refusal(found, imagesOf(found), records, _ -> true)).isEmpty();
+  }
+
+  @Test
+  void aDiskThatWasTakenFromTheGuestDoesNotComeBackAsABackingFile() {
+    List<DomainXml> ran = List.of(overlay("/local/detached", on("/local/template")));
+    List<Image> before = BackingFiles.trustedImages(Optional.empty(), ran, List.of());
+    List<Image> after =
+        BackingFiles.trustedImages(Optional.empty(), ran, List.of("/local/detached"));
+
+    assertThat(RULE.refusal(xml(on("/local/detached")), before, List.of(), _ -> true)).isEmpty();
+    assertThat(RULE.refusal(xml(on("/local/detached")), after, List.of(), _ -> true)).isPresent();
+    // An administrator may have replaced the disk by another overlay of the same template.
+    assertThat(RULE.refusal(xml(on("/local/template")), after, List.of(), _ -> true)).isEmpty();
   }
 
   @Test
@@ -246,14 +264,13 @@ class BackingFilesTest {
     String alias = Files.createLink(share.resolve("alias"), Path.of(other)).toString();
     List<GuestRecord> records = List.of(recordOf(disk), recordOf(other));
     Function<String, Optional<String>> rebased =
-        base -> BackingFiles.refusal(overlay(disk, on(base)), List.of(), records, _ -> true);
+        base -> RULE.refusal(overlay(disk, on(base)), List.of(), records, _ -> true);
 
     assertThat(rebased.apply(share + "/template")).isEmpty();
     assertThat(rebased.apply(other)).isPresent();
     assertThat(rebased.apply(alias)).isPresent();
     // A new guest may be a clone of a guest that serves as a template.
-    assertThat(
-            BackingFiles.refusal(overlay(share + "/new", on(other)), List.of(), records, _ -> true))
+    assertThat(RULE.refusal(overlay(share + "/new", on(other)), List.of(), records, _ -> true))
         .isEmpty();
   }
 

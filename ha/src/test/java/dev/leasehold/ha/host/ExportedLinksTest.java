@@ -163,7 +163,7 @@ class ExportedLinksTest {
   void aMountThatHasNothingOfTheHostCountsAsOneShare() throws IOException {
     Path template = file("srv/export/templates/base");
     Path inner = file("srv/export/inner/secret");
-    assertThat(isOnMountOfDisk(template)).isFalse();
+    assertThat(mayBeBasedOn(template)).isFalse();
 
     Files.writeString(
         root.resolve("proc/self/mountinfo"),
@@ -171,17 +171,72 @@ class ExportedLinksTest {
             .formatted(export),
         StandardOpenOption.APPEND);
 
-    assertThat(isOnMountOfDisk(template)).isTrue();
-    assertThat(isOnMountOfDisk(file("srv/secret"))).isFalse();
-    assertThat(isOnMountOfDisk(export.resolve("../secret"))).isFalse();
-    assertThat(isOnMountOfDisk(inner)).isFalse();
+    assertThat(mayBeBasedOn(template)).isTrue();
+    assertThat(mayBeBasedOn(file("srv/secret"))).isFalse();
+    assertThat(mayBeBasedOn(export.resolve("../secret"))).isFalse();
+    assertThat(mayBeBasedOn(inner)).isFalse();
   }
 
-  private boolean isOnMountOfDisk(Path base) {
-    return SymbolicLinks.isOnStorageMountOf(base.toString(), disk.toString(), new DiskFacts(root));
+  /** The file server shows the link only to Leasehold, so "nosymfollow" does not stop libvirt. */
+  @Test
+  void aLinkInThePlaceOfTheImageDoesNotMakeAnotherMountItsShare() throws IOException {
+    leases = export;
+    Path secret = file("data/secret");
+    mount(2, export, "cifs", "rw");
+    mount(3, root.resolve("data"), "ext4", "rw");
+    Files.delete(disk);
+    Files.createSymbolicLink(disk, root.resolve("data"));
+
+    assertThat(mayBeBasedOn(secret)).isFalse();
+  }
+
+  @Test
+  void aLinkInThePlaceOfTheImageDoesNotMakeAnotherExportItsShare() throws IOException {
+    export(root.resolve("srv"), export, root.resolve("home"));
+    for (Path secret : List.of(file("home/secret"), file("srv/secret"))) {
+      Files.delete(disk);
+      Files.createSymbolicLink(disk, secret);
+      assertThat(mayBeBasedOn(secret)).as(secret.toString()).isFalse();
+    }
+  }
+
+  @Test
+  void aBackingFileMayLieOnAnotherShareOnlyIfThatHasTheSameServer() throws IOException {
+    mount(2, export, "nfs4", "rw,addr=192.0.2.7");
+    mount(3, root.resolve("templates"), "nfs", "rw,addr=192.0.2.7");
+    mount(4, root.resolve("backups"), "nfs4", "rw,addr=192.0.2.8");
+    mount(5, root.resolve("homes"), "fuse.glusterfs", "rw");
+
+    assertThat(mayBeBasedOn(file("templates/base"))).isTrue();
+    assertThat(mayBeBasedOn(file("backups/secret"))).isFalse();
+    assertThat(mayBeBasedOn(file("homes/secret"))).isFalse();
+  }
+
+  @Test
+  void aShareThatIsMountedWithinAnExportDoesNotReachThatExport() throws IOException {
+    export(root.resolve("srv"));
+    mount(2, export, "cifs", "rw");
+
+    assertThat(mayBeBasedOn(file("srv/export/templates/base"))).isTrue();
+    assertThat(mayBeBasedOn(file("srv/secret"))).isFalse();
+  }
+
+  @Test
+  void aLinkOnTheHostsOwnDiskMayLeadToTheShare() throws IOException {
+    mount(2, export, "nfs4", "rw,addr=192.0.2.7");
+    disk = Files.createSymbolicLink(root.resolve("images"), disk.getParent()).resolve("web");
+
+    assertThat(mayBeBasedOn(file("srv/export/templates/base"))).isTrue();
+  }
+
+  private void mount(int id, Path point, String type, String options) throws IOException {
+    Files.writeString(
+        root.resolve("proc/self/mountinfo"),
+        "%d 1 999:%1$d / %s rw - %s source %s\n".formatted(id, point, type, options),
+        StandardOpenOption.APPEND);
   }
 
   private boolean mayBeBasedOn(Path base) {
-    return SymbolicLinks.isInExportsOf(base.toString(), disk.toString(), new DiskFacts(root));
+    return links().isOnStorageOf(base.toString(), disk.toString());
   }
 }
