@@ -92,7 +92,7 @@ final class Exposure {
     }
   }
 
-  private boolean isOnLocalMount(Path path) {
+  boolean isOnLocalMount(Path path) {
     return mounts
         .above(path.toString())
         .map(Mounts.Mount::type)

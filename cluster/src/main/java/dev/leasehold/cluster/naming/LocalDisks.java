@@ -172,6 +172,19 @@ public record LocalDisks(String host, List<String> directories, DiskFacts facts)
   }
 
   /**
+   * Like {@link #exportsOf}, but follows no link, because the writer of an export can replace each
+   * part of a path by one.
+   *
+   * @param path an absolute path without "." and ".."
+   */
+  public static Set<Path> exportsByText(Path path, DiskFacts facts) {
+    Exposure exposure = new Exposure(facts);
+    return exposure.isOnLocalMount(path) && !path.startsWith("/dev")
+        ? exposure.exportsOf(path)
+        : Set.of();
+  }
+
+  /**
    * Whether the configuration of a file server names one of the {@link #exportsOf exports} of a
    * path. A brick does not count, because whoever writes a directory can make it look like one.
    */

@@ -8,6 +8,7 @@ import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainXml;
+import dev.leasehold.libvirt.domain.DomainXml.Chain;
 import dev.leasehold.libvirt.domain.DomainXml.Image;
 import dev.leasehold.libvirt.domain.TrustedDefinitions.Vetted;
 import dev.leasehold.linux.OpenDirectory;
@@ -29,6 +30,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * Decides which backing files and data files a guest may get. A definition seldom names them.
@@ -109,44 +111,40 @@ public final class BackingFiles {
   }
 
   /**
-   * Returns the images that an administrator has given to a guest, and has not taken from it since.
-   *
-   * @param defined the guest's persistent definition
-   * @param earlierRuns the definitions that it has run with
-   * @param formerDisks the disks that its record lists as former ones
-   */
-  static List<Image> trustedImages(
-      Optional<DomainXml> defined, List<DomainXml> earlierRuns, List<String> formerDisks) {
-    List<Image> images = new ArrayList<>();
-    defined.ifPresent(it -> it.chains(ConfigFiles.RUNNING_GUESTS).forEach(images::addAll));
-    for (DomainXml run : earlierRuns) {
-      for (List<Image> chain : run.chains(ConfigFiles.RUNNING_GUESTS)) {
-        boolean isDetached = !chain.isEmpty() && formerDisks.contains(chain.getFirst().name());
-        images.addAll(chain.subList(isDetached ? 1 : 0, chain.size()));
-      }
-    }
-    return images;
-  }
-
-  /**
    * Says why a new process must not open its images, if a header that somebody else can write names
    * a file of this host. Such a header may name any file that its writer has anyway, because an
    * administrator may have rebased an image while the guest was shut off.
    *
    * @param starting the definition that libvirt is starting, with the chains that it has found
-   * @param trusted the result of {@link #trustedImages}
+   * @param defined the guest's persistent definition
+   * @param earlierRuns the definitions that it has run with. Each of their disks vouches only for
+   *     its own successor, so that a disk which was detached does not come back below another one
    * @param records the records of all guests
    * @param isDoubted says of an image whether its header may be forged
    */
   Optional<String> refusal(
       DomainXml starting,
-      List<Image> trusted,
+      Optional<DomainXml> defined,
+      List<DomainXml> earlierRuns,
       List<GuestRecord> records,
       Predicate<String> isDoubted) {
-    Known known = new Known(trusted, records);
-    return starting.chains(ConfigFiles.RUNNING_GUESTS).stream()
-        .flatMap(chain -> refusal(chain, known, isDoubted).stream())
-        .findFirst();
+    for (Chain chain : starting.chains(ConfigFiles.RUNNING_GUESTS)) {
+      List<Image> trusted =
+          Stream.concat(
+                  chainsOf(defined.stream()),
+                  chainsOf(earlierRuns.stream()).filter(chain::succeeds))
+              .flatMap(it -> it.images().stream())
+              .toList();
+      Optional<String> refusal = refusal(chain.images(), new Known(trusted, records), isDoubted);
+      if (refusal.isPresent()) {
+        return refusal;
+      }
+    }
+    return Optional.empty();
+  }
+
+  private static Stream<Chain> chainsOf(Stream<DomainXml> definitions) {
+    return definitions.flatMap(it -> it.chains(ConfigFiles.RUNNING_GUESTS).stream());
   }
 
   private Optional<String> refusal(List<Image> chain, Known known, Predicate<String> isDoubted) {
@@ -254,8 +252,8 @@ public final class BackingFiles {
 
   /** Like {@link #hiddenDataFile(Image, String)}, for each image of a definition. */
   Optional<String> hiddenDataFile(DomainXml definition) {
-    return definition.chains(ConfigFiles.RUNNING_GUESTS).stream()
-        .flatMap(List::stream)
+    return chainsOf(Stream.of(definition))
+        .flatMap(chain -> chain.images().stream())
         .flatMap(image -> hiddenDataFile(image, image.name()).stream())
         .findFirst();
   }
@@ -328,13 +326,18 @@ public final class BackingFiles {
    */
   static boolean isLocal(Domain defined, LocalDisks local) {
     return GuestDisks.isLocal(defined, local)
-        && GuestDisks.images(defined).stream().allMatch(top -> isChainLocal(top, local, MAX_CHAIN));
+        && GuestDisks.images(defined).stream()
+            .allMatch(top -> chainByHeaders(top).allMatch(local::isLocal));
   }
 
-  private static boolean isChainLocal(String image, LocalDisks local, int maxImages) {
-    return local.isLocal(image)
-        && (maxImages == 1
-            || backingOf(image).map(it -> isChainLocal(it, local, maxImages - 1)).orElse(true));
+  /**
+   * Returns an image and the backing files that the qcow2 headers name, from the top down. Each
+   * header is read only when the next file is asked for.
+   */
+  static Stream<String> chainByHeaders(String top) {
+    return Stream.iterate(Optional.of(top), Optional::isPresent, it -> backingOf(it.orElseThrow()))
+        .limit(MAX_CHAIN)
+        .map(Optional::orElseThrow);
   }
 
   private static Optional<String> backingOf(String image) {

@@ -366,17 +366,13 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
   Optional<String> foreignFile(
       List<byte[]> earlierRuns, List<GuestRecord> records, LeaseholdConfig config)
       throws IOException {
-    List<String> formerDisks =
-        records.stream()
-            .filter(it -> it.uuid().equals(uuid()))
-            .flatMap(it -> it.guest().formerDisks().stream())
-            .toList();
     List<DomainXml> ran = earlierRuns.stream().flatMap(it -> DomainXml.parse(it).stream()).toList();
     SymbolicLinks links = new SymbolicLinks(Path.of(config.diskLeaseDir()));
     return new BackingFiles(links)
         .refusal(
             runningXml(),
-            BackingFiles.trustedImages(persistent().flatMap(it -> it.xml), ran, formerDisks),
+            persistent().flatMap(it -> it.xml),
+            ran,
             records,
             image -> !config.localDisks().isLocal(image) && !links.isOnOwnDisk(image));
   }

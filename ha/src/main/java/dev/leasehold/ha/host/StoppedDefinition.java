@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.host;
 
+import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.DiskIdentity;
@@ -10,15 +11,19 @@ import dev.leasehold.ha.record.GuestRecord.Traits;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.Domain;
-import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.libvirt.domain.DomainXml;
+import dev.leasehold.libvirt.domain.DomainXml.Chain;
+import dev.leasehold.libvirt.domain.DomainXml.Image;
 import dev.leasehold.libvirt.domain.TrustedDefinitions;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 
@@ -54,7 +59,7 @@ record StoppedDefinition(LeaseholdConfig config, Path snapshots) {
                 .equals(domain.map(GuestDisks::exclusive));
     GuestRecord edited = record;
     if (!hasSameDisks) {
-      List<String> unlisted = unlistedBackingFiles(domain.get(), kept.archive());
+      List<String> unlisted = unlistedBackingFiles(domain.get(), xml, kept.archive());
       edited = record.withDisksOf(domain.get(), config.localDisks()::declares, unlisted);
     }
     List<DiskIdentity> found = identities().ofStopped(domain.get(), record.guest().identities());
@@ -66,27 +71,57 @@ record StoppedDefinition(LeaseholdConfig config, Path snapshots) {
   }
 
   /**
-   * Returns the files that lay, in the guest's last run, below the last image that a definition
-   * lists for each disk. They must stay in the record, or another guest could write to them.
+   * Returns the backing files of a definition's disks that only their headers name, as after a
+   * snapshot. They must stay in the record, or another guest could write to them.
    */
-  private static List<String> unlistedBackingFiles(Domain defined, GuestArchive archive)
+  private static List<String> unlistedBackingFiles(Domain defined, byte[] xml, GuestArchive archive)
       throws IOException {
-    List<DomainDisk> ran =
-        archive
-            .xml(GuestArchive.RUNNING)
-            .flatMap(GuestFiles::parse)
-            .map(Domain::disks)
-            .orElse(List.of());
+    List<String> disks = GuestDisks.exclusive(defined);
+    List<Chain> ran =
+        archive.xml(GuestArchive.RUNNING).map(StoppedDefinition::chainsIn).orElse(List.of());
     Set<String> below = new LinkedHashSet<>();
-    for (DomainDisk disk : defined.disks()) {
-      if (!disk.shared()) {
-        String last = disk.backing().isEmpty() ? disk.path() : disk.backing().getLast();
-        ran.forEach(it -> below.addAll(it.filesBelow(last)));
+    for (Chain disk : chainsIn(xml)) {
+      if (!disk.images().isEmpty() && disks.contains(disk.names().getFirst())) {
+        for (Chain earlier : ran.stream().filter(disk::succeeds).toList()) {
+          below.addAll(filesBelow(disk.names().getLast(), earlier));
+        }
       }
     }
-    below.removeAll(GuestDisks.exclusive(defined));
+    below.removeAll(disks);
     below.removeAll(GuestDisks.belowExclusive(defined));
     return List.copyOf(below);
+  }
+
+  /**
+   * Follows the headers from an image down to the chain that its disk had in the last run. Headers
+   * may be forged, so they count only if they lead to that chain, and add only overlays beside the
+   * image.
+   *
+   * @return no file if the headers do not lead to that chain
+   */
+  private static List<String> filesBelow(String top, Chain earlier) {
+    List<String> files = new ArrayList<>();
+    Iterator<String> images = BackingFiles.chainByHeaders(top).iterator();
+    while (images.hasNext()) {
+      String image = images.next();
+      int index = earlier.names().indexOf(image);
+      if (index >= 0) {
+        for (Image known : earlier.images().subList(index, earlier.images().size())) {
+          files.add(known.name());
+          known.dataFile().ifPresent(it -> files.add(it.name()));
+        }
+        return files;
+      }
+      if (Objects.equals(
+          SymbolicLinks.pathOf(image).getParent(), SymbolicLinks.pathOf(top).getParent())) {
+        files.add(image);
+      }
+    }
+    return List.of();
+  }
+
+  private static List<Chain> chainsIn(byte[] xml) {
+    return DomainXml.parse(xml).map(it -> it.chains(ConfigFiles.RUNNING_GUESTS)).orElse(List.of());
   }
 
   private boolean counts(Domain domain, Definition.Local local, GuestRecord record) {

@@ -16,7 +16,6 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -257,7 +256,7 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
    */
   private boolean isOnMountOf(String file, String image) {
     Optional<Mount> mount = mountOf(image);
-    if (mount.isEmpty() || !exportsOnTheWayTo(image).isEmpty()) {
+    if (mount.isEmpty() || !exportsOf(image).isEmpty()) {
       return false;
     }
     Path point = Path.of(mount.get().point());
@@ -270,38 +269,38 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
    * inner export may have no access to the outer one.
    */
   private boolean isInExportsOf(String file, String image) {
-    Set<Path> exports = exportsOnTheWayTo(image);
+    Set<Path> exports = exportsOf(image);
     Predicate<Path> isInAll = place -> LocalDisks.exportsOf(place, facts).containsAll(exports);
     return !exports.isEmpty() && endOf(file, isInAll).filter(isInAll).isPresent();
   }
 
-  /**
-   * Returns this host's exports that have a file, or a directory above it on its mount. The writer
-   * of such a directory decides where the path leads.
-   */
-  private Set<Path> exportsOnTheWayTo(String file) {
-    Set<Path> exports = new HashSet<>();
-    Path path = withoutOwnLinks(file).orElse(pathOf(file));
-    String mountPoint =
-        Mounts.below(facts.root()).above(path.toString()).map(Mount::point).orElse("/");
-    for (Path place = path;
-        place != null && place.startsWith(mountPoint);
-        place = place.getParent()) {
-      exports.addAll(LocalDisks.exportsOf(place, facts));
-    }
-    return exports;
+  /** Returns this host's exports that have a file, wherever a link in one of them leads. */
+  private Set<Path> exportsOf(String file) {
+    return withoutOwnLinks(file).map(it -> LocalDisks.exportsByText(it, facts)).orElse(Set.of());
   }
 
-  /** Returns the mount of a file, unless a link on shared storage leads to another mount. */
+  /** Returns the mount of a file; empty if libvirt may reach another mount by that path. */
   private Optional<Mount> mountOf(String file) {
     Optional<String> path = withoutOwnLinks(file).map(Path::toString);
     if (path.isEmpty()) {
       return Optional.empty();
     }
     Mounts mounts = Mounts.below(facts.root());
-    Optional<Mount> byText = mounts.above(path.get());
-    Optional<Mount> byLinks = mounts.above(withoutLinks(path.get()).toString());
-    return byText.equals(byLinks) ? byText : Optional.empty();
+    Optional<Mount> mount = mounts.above(path.get());
+    if (mount.isEmpty() || !mounts.above(withoutLinks(path.get()).toString()).equals(mount)) {
+      return Optional.empty();
+    }
+    // libvirt drops control characters from the paths in a status file. So ".." may undo another
+    // name than it seems to, and the real path may end in a mount within the share.
+    boolean goesUp = namesOf(pathOf(file)).contains(Path.of(".."));
+    return goesUp && hasOtherStorageWithin(mount.get(), mounts) ? Optional.empty() : mount;
+  }
+
+  private static boolean hasOtherStorageWithin(Mount outer, Mounts mounts) {
+    Optional<String> server = serverOf(outer);
+    return mounts.byId().values().stream()
+        .filter(it -> it.point().startsWith(outer.point() + "/"))
+        .anyMatch(it -> server.isEmpty() || !serverOf(it).equals(server));
   }
 
   /** Resolves the links on the host's own disks, and takes the rest of a path by its text. */

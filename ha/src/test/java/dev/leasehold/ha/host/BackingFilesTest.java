@@ -10,7 +10,6 @@ import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainXml;
-import dev.leasehold.libvirt.domain.DomainXml.Image;
 import dev.leasehold.libvirt.domain.TrustedDefinitions.Vetted;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -25,10 +24,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 class BackingFilesTest {
   private static final BackingFiles RULE = new BackingFiles(new SymbolicLinks(Path.of("/proc")));
-
-  private static List<Image> imagesOf(DomainXml defined) {
-    return BackingFiles.trustedImages(Optional.of(defined), List.of(), List.of());
-  }
 
   private static byte[] withChain(String chain) {
     return ("<domain type='kvm'><name>g</name><uuid>00000000-0000-4000-8000-000000000001</uuid>"
@@ -55,12 +50,13 @@ class BackingFilesTest {
   }
 
   private static Optional<String> atStart(String found, String defined) {
-    return RULE.refusal(xml(found), imagesOf(xml(defined)), List.of(), _ -> true);
+    return RULE.refusal(xml(found), Optional.of(xml(defined)), List.of(), List.of(), _ -> true);
   }
 
   /** Checks a guest without a definition, on a host that shares only /share. */
   private static Optional<String> besideOwnDisks(DomainXml found, GuestRecord... records) {
-    return RULE.refusal(found, List.of(), List.of(records), it -> it.startsWith("/share/"));
+    return RULE.refusal(
+        found, Optional.empty(), List.of(), List.of(records), it -> it.startsWith("/share/"));
   }
 
   /** Returns the record of a guest that has run with a disk and its backing files. */
@@ -210,8 +206,9 @@ class BackingFilesTest {
   @Test
   void aLocalImageThatAForgedHeaderNamesIsNotBelieved() {
     String chain = on("/local/scratch").replace("<backingStore/>", on("/local/other-guest"));
-    List<Image> defined = imagesOf(overlay("/local/scratch", ""));
-    assertThat(RULE.refusal(xml(chain), defined, List.of(), it -> it.startsWith("/share/")))
+    Optional<DomainXml> defined = Optional.of(overlay("/local/scratch", ""));
+    assertThat(
+            RULE.refusal(xml(chain), defined, List.of(), List.of(), it -> it.startsWith("/share/")))
         .hasValueSatisfying(it -> assertThat(it).contains("/local/other-guest"));
   }
 
@@ -224,22 +221,37 @@ class BackingFilesTest {
     DomainXml found = DomainXml.parse(text.getBytes(StandardCharsets.UTF_8)).orElseThrow();
     List<GuestRecord> records = List.of(recordOf("/share/g.qcow2", "/var/lib/base"));
 
-    assertThat(RULE.refusal(found, imagesOf(xml(on("/var/lib/base"))), records, _ -> true))
+    assertThat(
+            RULE.refusal(
+                found, Optional.of(xml(on("/var/lib/base"))), List.of(), records, _ -> true))
         .hasValueSatisfying(it -> assertThat(it).contains("<dataStore>"));
-    assertThat(RULE.refusal(found, imagesOf(found), records, _ -> true)).isEmpty();
+    assertThat(RULE.refusal(found, Optional.of(found), List.of(), records, _ -> true)).isEmpty();
   }
 
   @Test
   void aDiskThatWasTakenFromTheGuestDoesNotComeBackAsABackingFile() {
-    List<DomainXml> ran = List.of(overlay("/local/detached", on("/local/template")));
-    List<Image> before = BackingFiles.trustedImages(Optional.empty(), ran, List.of());
-    List<Image> after =
-        BackingFiles.trustedImages(Optional.empty(), ran, List.of("/local/detached"));
+    DomainXml found = xml(on("/local/data"));
 
-    assertThat(RULE.refusal(xml(on("/local/detached")), before, List.of(), _ -> true)).isEmpty();
-    assertThat(RULE.refusal(xml(on("/local/detached")), after, List.of(), _ -> true)).isPresent();
-    // An administrator may have replaced the disk by another overlay of the same template.
-    assertThat(RULE.refusal(xml(on("/local/template")), after, List.of(), _ -> true)).isEmpty();
+    assertThat(afterRun(inDrive("vdb", overlay("/local/data", "")), found)).isPresent();
+    assertThat(afterRun(inDrive("vdb", overlay("/local/top", on("/local/data"))), found))
+        .isPresent();
+  }
+
+  @Test
+  void aDiskKeepsTheFilesOfItsLastRunBelowANewOverlayAndInAnotherDrive() {
+    DomainXml found = xml(on("/local/data"));
+
+    assertThat(afterRun(overlay("/local/data", ""), found)).isEmpty();
+    assertThat(afterRun(inDrive("sda", found), found)).isEmpty();
+  }
+
+  private static Optional<String> afterRun(DomainXml ran, DomainXml found) {
+    return RULE.refusal(found, Optional.empty(), List.of(ran), List.of(), _ -> true);
+  }
+
+  private static DomainXml inDrive(String drive, DomainXml disk) {
+    String text = disk.text().replace("'vda'", "'" + drive + "'");
+    return DomainXml.parse(text.getBytes(StandardCharsets.UTF_8)).orElseThrow();
   }
 
   @Test
@@ -264,20 +276,27 @@ class BackingFilesTest {
     String alias = Files.createLink(share.resolve("alias"), Path.of(other)).toString();
     List<GuestRecord> records = List.of(recordOf(disk), recordOf(other));
     Function<String, Optional<String>> rebased =
-        base -> RULE.refusal(overlay(disk, on(base)), List.of(), records, _ -> true);
+        base ->
+            RULE.refusal(overlay(disk, on(base)), Optional.empty(), List.of(), records, _ -> true);
 
     assertThat(rebased.apply(share + "/template")).isEmpty();
     assertThat(rebased.apply(other)).isPresent();
     assertThat(rebased.apply(alias)).isPresent();
     // A new guest may be a clone of a guest that serves as a template.
-    assertThat(RULE.refusal(overlay(share + "/new", on(other)), List.of(), records, _ -> true))
+    assertThat(
+            RULE.refusal(
+                overlay(share + "/new", on(other)),
+                Optional.empty(),
+                List.of(),
+                records,
+                _ -> true))
         .isEmpty();
   }
 
   // ---- local guests ----
 
   /** Writes a qcow2 header that names a backing file, unless that name is empty. */
-  private static void writeOverlay(Path image, String backing) throws IOException {
+  static void writeOverlay(Path image, String backing) throws IOException {
     byte[] name = backing.getBytes(StandardCharsets.UTF_8);
     ByteBuffer header = ByteBuffer.allocate(4096).putInt(0, 0x514649fb).putInt(4, 3);
     header.putLong(8, name.length == 0 ? 0 : 512).putInt(16, name.length).put(512, name);

@@ -114,6 +114,18 @@ class DiskSuccessionTest {
     assertThat(backingFilesAfter(withBacking(xml(1024, "overlay", "data"), "overlay", "system")))
         .containsExactly("system", "template", "seed");
     assertThat(backingFilesAfter(xml(1024, "system"))).containsExactly("template");
+    assertThat(backingFilesAfter(xml(1024, "overlay"))).as("a disk that is replaced").isEmpty();
+
+    // After a snapshot of a guest that is shut off, libvirt lists no backing file.
+    BackingFilesTest.writeOverlay(images.resolve("overlay"), "system");
+    BackingFilesTest.writeOverlay(images.resolve("new"), "overlay");
+    assertThat(backingFilesAfter(xml(1024, "new")))
+        .containsExactly("overlay", "system", "template");
+
+    BackingFilesTest.writeOverlay(images.resolve("new"), "data");
+    assertThat(backingFilesAfter(xml(1024, "new")))
+        .as("a header that names a detached disk")
+        .isEmpty();
   }
 
   private String withBacking(String xml, String disk, String backing) {

@@ -201,6 +201,29 @@ class ExportedLinksTest {
   }
 
   @Test
+  void aLinkOnAShareWhoseExportIsNotListedDoesNotLeadIntoAnotherExport() throws IOException {
+    leases = export;
+    export(root.resolve("home"));
+    Path secret = file("home/secret");
+    Files.delete(disk);
+    Files.createSymbolicLink(disk, secret);
+
+    assertThat(mayBeBasedOn(secret)).isFalse();
+  }
+
+  /** libvirt shows the name "images/CONTROL/../local/secret" without its control character. */
+  @Test
+  void aPathThatGoesUpIsRefusedIfItMayEndInAMountWithinTheShare() throws IOException {
+    mount(2, export, "nfs4", "rw,addr=192.0.2.7");
+    mount(3, export.resolve("dataset"), "nfs4", "rw,addr=192.0.2.7");
+    Path base = export.resolve("images/../local/secret");
+    assertThat(mayBeBasedOn(base)).isTrue();
+
+    mount(4, export.resolve("images/local"), "ext4", "rw");
+    assertThat(mayBeBasedOn(base)).isFalse();
+  }
+
+  @Test
   void aBackingFileMayLieOnAnotherShareOnlyIfThatHasTheSameServer() throws IOException {
     mount(2, export, "nfs4", "rw,addr=192.0.2.7");
     mount(3, root.resolve("templates"), "nfs", "rw,addr=192.0.2.7");

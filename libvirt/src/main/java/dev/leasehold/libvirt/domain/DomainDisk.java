@@ -42,15 +42,6 @@ public record DomainDisk(String path, Access access, List<String> dataFiles, Lis
     return Stream.concat(dataFiles.stream(), backing.stream()).toList();
   }
 
-  /** Returns the files on which an image of this disk depends; none for any other image. */
-  public List<String> filesBelow(String image) {
-    if (image.equals(path)) {
-      return backingImages();
-    }
-    int index = backing.indexOf(image);
-    return index < 0 ? List.of() : backing.subList(index + 1, backing.size());
-  }
-
   /**
    * Whether an image is not known to be gone. Nobody asks the server of a network disk, so such a
    * disk always may exist. Blocks for as long as the storage of a file does.

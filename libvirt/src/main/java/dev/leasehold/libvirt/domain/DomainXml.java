@@ -54,6 +54,29 @@ public final class DomainXml {
   public record Medium(String drive, String name) {}
 
   /**
+   * The images of one disk or medium.
+   *
+   * @param drive the name of its drive, such as {@code vda}
+   * @param images from the top image down to the last backing file; none for an empty drive
+   */
+  public record Chain(String drive, List<Image> images) {
+
+    /** Returns the names of the images. */
+    public List<String> names() {
+      return images.stream().map(Image::name).toList();
+    }
+
+    /**
+     * Whether this chain is of the same disk as a chain of an earlier definition: it has the same
+     * drive, or its top image was part of that chain.
+     */
+    public boolean succeeds(Chain earlier) {
+      return drive.equals(earlier.drive())
+          || (!images.isEmpty() && earlier.names().contains(images.getFirst().name()));
+    }
+  }
+
+  /**
    * One image in the chain of a disk.
    *
    * @param name its path, or else a description of its source, which does not begin with a slash
@@ -406,13 +429,13 @@ public final class DomainXml {
   }
 
   /**
-   * Returns the images of each disk and medium, from the top image down to the last backing file.
+   * Returns the images of each disk and medium.
    *
    * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it
    */
-  public List<List<Image>> chains(Path guests) {
+  public List<Chain> chains(Path guests) {
     DiskSources sources = DiskSources.beside(guests);
-    return disks().map(disk -> chain(disk, sources)).toList();
+    return disks().map(disk -> new Chain(drive(disk), chain(disk, sources))).toList();
   }
 
   private static List<Image> chain(XmlElement disk, DiskSources sources) {
