@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.leases;
 
+import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainStatus.Operation;
 import java.util.Collection;
@@ -107,12 +108,22 @@ final class Announcements {
       Announcement announced, Optional<DomainStatus> status, Map<Wanted.Key, Wanted> listed) {
     Wanted now = listed.get(announced.wanted().key());
     if (now == null) {
-      return false;
+      // In a revert, libvirt announces an overlay for each read-only disk and CD too. Those need no
+      // lease, and libvirt never releases them.
+      Wanted.Key key = announced.wanted().key();
+      return status.filter(it -> isReadOnlyDisk(key, it)).isPresent()
+          && announced.before().filter(it -> !isReadOnlyDisk(key, it)).isPresent();
     }
     // The base of a commit is listed as a backing file before its job is.
     return !now.shared()
         || announced.wanted().shared()
         || (now instanceof Wanted.Backing && !status.equals(announced.before()));
+  }
+
+  private static boolean isReadOnlyDisk(Wanted.Key key, DomainStatus status) {
+    return status.domain().disks().stream()
+        .filter(it -> it.access() == DomainDisk.Access.READ_ONLY)
+        .anyMatch(it -> key.equals(new Wanted.DiskKey(it.path())));
   }
 
   /** The announcements that the next daemon must know. */

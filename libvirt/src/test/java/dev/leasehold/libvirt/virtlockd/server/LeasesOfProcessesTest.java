@@ -43,6 +43,7 @@ import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -487,6 +488,26 @@ class LeasesOfProcessesTest {
     old.is(REVERT_ENDS_QEMU, "/srv/revert").end();
     assertThat(next.is(REVERT_STARTS_QEMU, "/srv/revert").exec()).isEqualTo(GRANTED);
     assertThat(next.lease("/srv/revert").orElseThrow().lver()).isEqualTo(version);
+  }
+
+  /** In a record, that lease would pass for an unfinished snapshot, and prevent a failover. */
+  @Test
+  void theOverlayThatARevertGivesToACdKeepsNoLease() throws Exception {
+    Qemu guest = Qemu.on(one, "cd").is(REVERT_STARTS_QEMU, "/srv/with-cd");
+    assertThat(guest.exec()).isEqualTo(GRANTED);
+    assertThat(guest.acquire("/srv/cd.overlay")).isEqualTo(GRANTED);
+    assertThat(guest.holds("/srv/cd.overlay")).isEqualTo(EXCLUSIVE);
+
+    Path status = one.notes.resolve("cd.xml");
+    String cd = "<disk device='cdrom'><source file='/srv/cd.overlay'/><readonly/></disk>";
+    String withCd = Files.readString(status).replace("</devices>", cd + "</devices>");
+    Files.move(
+        Files.writeString(one.notes.resolve("cd.new"), withCd),
+        status,
+        StandardCopyOption.ATOMIC_MOVE);
+
+    eventually("false", () -> String.valueOf(guest.lease("/srv/cd.overlay").isPresent()));
+    guest.end();
   }
 
   @Test
