@@ -94,6 +94,12 @@ final class GuestHolder {
   /** The disks that the guest has had ever since this daemon first compared its leases. */
   private Optional<Set<Wanted.Key>> firstDisks = Optional.empty();
 
+  /**
+   * What the process has had since its start, and has not been granted to run with yet. If a guest
+   * is started paused, libvirt asks only at the first resume.
+   */
+  private final Set<Wanted.Key> notYetGranted = new HashSet<>();
+
   /** What the next daemon must know of the process, as it was last passed to the engine. */
   private String memo;
 
@@ -317,6 +323,7 @@ final class GuestHolder {
         mayBeRestored = saved.isEmpty();
         leases.take(
             needs.wanted().values(), waiting((it, lease) -> requireFitToStart(it, lease, saved)));
+        notYetGranted.addAll(needs.wanted().keySet());
       }
     }
   }
@@ -459,7 +466,8 @@ final class GuestHolder {
       Optional<Wanted> listed =
           Optional.ofNullable(needs.listed().get(asked.key()))
               .filter(it -> asked.shared() || !it.shared() || isTransient(it, needs));
-      boolean isNew = needs.isStarting() && !migration.isHeld();
+      boolean isNew =
+          (needs.isStarting() || notYetGranted.contains(asked.key())) && !migration.isHeld();
       if (listed.isPresent()) {
         try {
           startCpus(needs, needs.status().orElseThrow(), listed.get());
@@ -488,6 +496,7 @@ final class GuestHolder {
         memo = currentMemo();
         services.manager().leases().rememberOrFail(held.id(), memo);
       }
+      notYetGranted.remove(asked.key());
     } catch (LeaseException e) {
       release(asked.key());
       throw Refusals.of(asked.described(), e);

@@ -21,6 +21,7 @@ import static dev.leasehold.libvirt.virtlockd.server.GuestState.SWITCHING_OVER;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.engine.LeaseSession;
@@ -251,6 +252,41 @@ class LeasesOfProcessesTest {
     second.is(STARTING, "/images/late");
 
     assertThat(answer.get()).contains(InUse.byGuest("late"));
+  }
+
+  /** libvirt asks for the disks of such a guest only at the resume, when its start is long over. */
+  @Test
+  void aGuestThatIsStartedPausedIsRecordedBeforeItFirstRuns(@TempDir Path own) throws Exception {
+    RestartPolicy ha = new RestartPolicy(RestartPolicy.Scope.ALL, List.of(), 0, false);
+    Path leases = Files.createDirectory(own.resolve("leases"));
+    TestHost host = new TestHost(own, "kvm4", TestHost.config(leases, TestHost.Setting.PLAIN, ha));
+    try (host) {
+      host.start();
+      for (GuestState paused : List.of(SUSPENDED, LEFT_PAUSED)) {
+        String first = "/images/first-" + paused;
+        String second = "/images/second-" + paused;
+        Qemu guest = Qemu.on(host, paused.name()).is(STARTING, first, second);
+        assertThat(guest.exec()).isEqualTo(GRANTED);
+        guest.is(paused, first, second);
+        host.recorded.clear();
+
+        host.cannotRecord.set(true);
+        assertThat(guest.acquire(first)).contains("the record cannot be written");
+        assertThat(guest.holds(first)).isEqualTo(EXCLUSIVE);
+        host.cannotRecord.set(false);
+        assertThat(guest.acquire(first)).isEqualTo(GRANTED);
+        assertThat(guest.acquire(second)).isEqualTo(GRANTED);
+        assertThat(host.recorded).containsExactly(first, second);
+
+        // A later resume does not depend on the record.
+        guest.is(RUNNING, first, second).release(first);
+        host.cannotRecord.set(true);
+        assertThat(guest.is(SUSPENDED, first, second).acquire(first)).isEqualTo(GRANTED);
+        guest.end();
+      }
+    }
+    host.awaitEnd();
+    assertThat(host.failures).isEmpty();
   }
 
   @Test

@@ -10,6 +10,7 @@ import dev.leasehold.cluster.config.MaintenanceSettings;
 import dev.leasehold.cluster.config.OutageSettings;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.config.WatchdogChoice;
+import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.naming.LeaseIdentity;
@@ -21,6 +22,7 @@ import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.lease.DeviceStorage;
 import dev.leasehold.libvirt.leases.DiskLeases;
+import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.NoWatchdog;
 import dev.leasehold.linux.VirtualTasks;
@@ -42,6 +44,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.SplittableRandom;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
@@ -67,6 +70,12 @@ final class TestHost implements AutoCloseable {
 
   /** Chooses the files whose opening times out on this host. */
   final AtomicReference<Predicate<String>> unanswered = new AtomicReference<>(_ -> false);
+
+  /** The disks that a host with HA has been asked to record before it has granted them. */
+  final List<String> recorded = new CopyOnWriteArrayList<>();
+
+  /** Whether such a disk is refused instead. */
+  final AtomicBoolean cannotRecord = new AtomicBoolean();
 
   /** The number of tasks that {@link #leases} has started and that still run. */
   private final AtomicInteger leaseTasks = new AtomicInteger();
@@ -184,16 +193,25 @@ final class TestHost implements AutoCloseable {
   }
 
   private DiskLeases leases(Cluster of, DiskLeases.World in, LeaseholdConfig config) {
+    DiskLeases.StartListener listener =
+        new DiskLeases.StartListener() {
+          @Override
+          public void onAcquired(Guest guest, String disk) throws LeaseFailure {
+            if (cannotRecord.get()) {
+              throw LeaseFailure.unavailable("the record cannot be written");
+            }
+            recorded.add(disk);
+          }
+        };
     return new DiskLeases(
-        manager,
-        of,
-        in,
-        config,
-        DiskLeases.StartListener.NONE,
-        (level, line) -> log.add(level + " " + line));
+        manager, of, in, config, listener, (level, line) -> log.add(level + " " + line));
   }
 
   static LeaseholdConfig config(Path leaseDirectory, Setting setting) {
+    return config(leaseDirectory, setting, RestartPolicy.DEFAULT);
+  }
+
+  static LeaseholdConfig config(Path leaseDirectory, Setting setting, RestartPolicy restarts) {
     return new LeaseholdConfig(
         setting.autoDiskLeases(),
         leaseDirectory.toString(),
@@ -218,7 +236,7 @@ final class TestHost implements AutoCloseable {
         Optional.empty(),
         Optional.empty(),
         List.of(),
-        RestartPolicy.DEFAULT,
+        restarts,
         List.of(),
         OutageSettings.DEFAULT,
         MaintenanceSettings.DEFAULT);
