@@ -67,6 +67,11 @@ public record RestartPolicy(
         : new RestartPolicy(set, first, groupWait, reserve, overcommit, optsOut);
   }
 
+  /** Whether {@code restart_guests} is set, which makes a host a member of a cluster. */
+  public boolean isSet() {
+    return guests != Scope.NONE;
+  }
+
   /** Whether failover is enabled on this host. */
   public boolean isOn() {
     return guests != Scope.NONE;
