@@ -3,6 +3,9 @@ package dev.leasehold.cli.cluster;
 
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.host.Mode;
+import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
@@ -53,6 +56,25 @@ public final class Configuration {
       return files.withClusterSettings(StateDirectory.path());
     } catch (ConfException e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, e.message(), e);
+    }
+  }
+
+  /** Whether this host is a member of a cluster, and has more than locks. Needs root. */
+  public static boolean isMember(LeaseholdConfig config) {
+    return Mode.of(config, ClusterKey.FILE) == Mode.CLUSTER;
+  }
+
+  /**
+   * Refuses a command on a host that has only locks. Needs root.
+   *
+   * @param command the command as the user has typed it, such as {@code leasehold drain}
+   */
+  public static void requireCluster(LeaseholdConfig config, String command) throws Failure {
+    if (!isMember(config)) {
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          "\"%s\" needs a cluster, and this host has only locks\nRun on each host: leasehold setup --cluster %s"
+              .formatted(command, config.diskLeaseDir()));
     }
   }
 
