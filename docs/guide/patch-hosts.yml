@@ -1,4 +1,4 @@
-# Patches the Debian hosts of a cluster with HA one after the other, without downtime for their guests:
+# Patches the Debian hosts of a cluster one after the other, without downtime for their guests:
 #
 #     ansible-playbook -i INVENTORY patch-hosts.yml
 #

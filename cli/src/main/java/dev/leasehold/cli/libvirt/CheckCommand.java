@@ -54,8 +54,8 @@ import picocli.CommandLine.Option;
         Checks the configuration, the lease directory, the lockspace and this host's
         id in it, the watchdog, and whether libvirt asks for leases and a daemon
         answers. It prints each problem, also those of the daemon, with what to do
-        about it. Run it as root on every host. With HA, it also tries the connections
-        that a migration needs, to each other host and back.
+        about it. Run it as root on every host. In a cluster, it also tries the
+        connections that a migration needs, to each other host and back.
 
         The command changes nothing. It only creates and removes one small file in the
         lease directory.
@@ -111,10 +111,14 @@ public final class CheckCommand extends Subcommand {
     findings.addAll(SecretsCheck.of(files));
     SecretsCheck.ofPrivateFile(configuration.file()).ifPresent(findings::add);
     findings.addAll(SecretsCheck.ofPrivateDirectory(configuration.file()));
-    if (files.config().restarts().isOn() || survivesOutages(leases)) {
+    boolean isMember = Configuration.isMember(files.config());
+    if (isMember || survivesOutages(leases)) {
       findings.addAll(SymbolicLinkCheck.of(host.root(), directory));
     }
-    findings.addAll(FailoverInquiry.check(leases, files.config(), terminal));
+    findings.addAll(
+        isMember
+            ? FailoverInquiry.check(leases, files.config(), terminal)
+            : FailoverInquiry.missingHere(leases, files.config()));
     findings.addAll(outages(leases, files.config(), host));
     List<CheckLine> lines = CheckLine.of(LocalHost.ask(leases).problems(), findings, accepted);
     boolean isSafe = count(lines, Label.UNSAFE) == 0;

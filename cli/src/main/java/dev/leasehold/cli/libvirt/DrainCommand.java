@@ -4,7 +4,6 @@ package dev.leasehold.cli.libvirt;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
@@ -12,14 +11,11 @@ import dev.leasehold.ha.control.Convergence;
 import dev.leasehold.ha.placement.Homes;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.Request;
-import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -61,10 +57,7 @@ public final class DrainCommand extends Subcommand {
 
   @Mixin MoveOptions options = new MoveOptions();
 
-  @Option(
-      names = "--to",
-      paramLabel = "HOST",
-      description = "Move all guests to this host. A cluster without HA needs this.")
+  @Option(names = "--to", paramLabel = "HOST", description = "Move all guests to this host.")
   Optional<String> target = Optional.empty();
 
   @Option(names = "--yes", description = "Do not ask if slow storage would pause the guests.")
@@ -90,18 +83,17 @@ public final class DrainCommand extends Subcommand {
     if (!ends && bringBack) {
       throw new UsageException("--bring-back needs --end");
     }
-    return Requester.run(terminal, host -> ends ? end(host, terminal) : begin(host, terminal));
+    return Requester.run(
+        "leasehold drain", terminal, host -> ends ? end(host, terminal) : begin(host, terminal));
   }
 
   private int begin(Requester host, Terminal terminal) throws IOException, Failure {
     String name = named.orElse(host.machine().name());
-    if (host.store().isEmpty() && target.isEmpty()) {
-      throw new UsageException(
-          "HA is not set up, so Leasehold does not know which host can take which guest\n"
-              + "Name the host that is to get the guests: leasehold drain --to HOST");
-    }
     if (target.filter(name::equalsIgnoreCase).isPresent()) {
       throw new UsageException("--to names the host that is drained; name another one");
+    }
+    if (target.isPresent()) {
+      String _ = host.machineOf(target.get()); // Refuses a mistyped name before any change.
     }
     Requester.Host source = host.daemonOf(name);
     if (host.announceLongPause()
@@ -111,8 +103,7 @@ public final class DrainCommand extends Subcommand {
       host.printLine("Nothing was changed.");
       return ExitCode.NO.number();
     }
-    if (!options.dryRun && host.store().isPresent()) {
-      requireTarget(host, source);
+    if (!options.dryRun) {
       adoptHomeless(host, source);
       mark(host, source.addressee().machine(), true);
       host.printLine(
@@ -122,33 +113,6 @@ public final class DrainCommand extends Subcommand {
     // The question above may have taken long, so the daemon is addressed anew.
     return host.ask(
         host.daemonOf(name), Request.Kind.DRAIN, Request.ALL_GUESTS, target, options.flags());
-  }
-
-  /**
-   * Refuses a mistyped target before anything is changed. The cluster's records cannot tell,
-   * because the user may name a host that has no HA.
-   */
-  private void requireTarget(Requester host, Requester.Host source) throws IOException, Failure {
-    if (target.isEmpty() || host.store().orElseThrow().offerOf(target.get()).isPresent()) {
-      return;
-    }
-    Requester.Asked trial =
-        new Requester.Asked(
-            host.daemonOf(source.name()),
-            Request.Kind.MOVE,
-            Request.ALL_GUESTS,
-            target,
-            Set.of(Request.Flag.DRY_RUN));
-    List<RequestOutcome> faults = new ArrayList<>();
-    host.follow(List.of(trial), faults::add);
-    faults.removeIf(it -> it.code() != RequestOutcome.Code.CONNECTION_FAILS);
-    if (!faults.isEmpty()) {
-      faults.forEach(host::print);
-      throw new Failure(
-          ExitCode.NO,
-          "the connection to host %s fails, so nothing was changed"
-              .formatted(Printable.line(target.get())));
-    }
   }
 
   /** Whether a person would see a question. A job or a unit of systemd must not wait for one. */
@@ -162,7 +126,7 @@ public final class DrainCommand extends Subcommand {
 
   /** Makes a host the home of its guests whose home was retired, so that they come back. */
   private static void adoptHomeless(Requester host, Requester.Host source) throws IOException {
-    Homes homes = host.homes().orElseThrow();
+    Homes homes = host.homes();
     for (GuestRecord guest : homes.facts().running()) {
       if (guest.run().machine().equals(source.addressee().machine()) && homes.of(guest).isEmpty()) {
         HomeCommand.assign(host, guest, source.name());
@@ -172,20 +136,15 @@ public final class DrainCommand extends Subcommand {
 
   /** Records for the other hosts whether a machine is drained. */
   private static void mark(Requester host, String machine, boolean isDrained) throws IOException {
-    host.store().orElseThrow().change(machine, it -> it.withDrained(isDrained));
+    host.store().change(machine, it -> it.withDrained(isDrained));
     host.awaitEffect();
   }
 
   private int end(Requester host, Terminal terminal) throws IOException, Failure {
     String name = named.orElse(host.machine().name());
-    if (host.store().isPresent()) {
-      mark(host, host.machineOf(name), false);
-      host.printLine("Host %s takes guests again.".formatted(name));
-    } else {
-      host.printLine(
-          "Host %s has no HA, so the drain is not recorded for the other hosts.".formatted(name));
-    }
-    List<GuestRecord> away = host.homes().map(it -> it.awayFrom(name)).orElse(List.of());
+    mark(host, host.machineOf(name), false);
+    host.printLine("Host %s takes guests again.".formatted(name));
+    List<GuestRecord> away = host.homes().awayFrom(name);
     if (away.isEmpty() || !(bringBack || wantsBack(away, name, host, terminal))) {
       return ExitCode.OK.number();
     }

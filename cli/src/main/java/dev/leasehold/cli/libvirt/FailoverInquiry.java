@@ -5,12 +5,9 @@ import dev.leasehold.cli.cluster.GuestStores;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.Liveness;
-import dev.leasehold.cluster.config.ClusterSettings;
-import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Problem;
-import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.key.ClusterKey;
@@ -103,12 +100,14 @@ public final class FailoverInquiry {
   }
 
   /**
-   * Returns what this host lacks for high availability. The list is empty unless other hosts of the
-   * cluster have HA. Blocks on storage.
+   * Returns what keeps this host out of the cluster that other hosts of its lease store form.
+   * Blocks on storage.
    */
   public static List<CheckResult> missingHere(LeaseDirectory leases, LeaseholdConfig config) {
-    List<CheckResult> missing = new ArrayList<>();
     try {
+      if (ClusterKey.exists(ClusterKey.FILE)) {
+        return foreignKeys(GuestStores.readOnly(leases.path()));
+      }
       String own = config.hostName().orElseGet(HostName::current);
       List<String> others =
           HostRecord.readAll(leases.store().records()).stream()
@@ -118,35 +117,13 @@ public final class FailoverInquiry {
               .sorted()
               .toList();
       if (others.isEmpty()) {
-        return missing;
+        return List.of();
       }
-      String lead = "HA is on for %s, but not for this host: ".formatted(Placement.listed(others));
-      if (config.restarts().optsOut()) {
-        return List.of(
-            Topic.FAILOVER.warning(
-                lead + "its leasehold.conf says restart_guests = \"none\"",
-                "if this host is to take part, remove that line; then: systemctl restart"
-                    + " leasehold"));
-      }
-      if (!config.restarts().isOn()) {
-        missing.add(
-            ClusterSettings.read(leases.store().records()).switchesHaOn()
-                ? Topic.FAILOVER.warning(
-                    lead + "it has not taken the cluster's restart_guests",
-                    "\"leasehold status\" says why")
-                : Topic.FAILOVER.warning(
-                    lead + "restart_guests is not set here",
-                    "switch it on for all hosts: leasehold ha on"));
-      }
-      if (!ClusterKey.exists(ClusterKey.FILE)) {
-        missing.add(Topic.FAILOVER.warning(lead + "it lacks the cluster key", ClusterKey.FETCH));
-      } else {
-        missing.addAll(foreignKeys(GuestStores.readOnly(leases.path())));
-      }
+      String cause = "this host lacks the key of the cluster of " + Placement.listed(others);
+      return List.of(Topic.FAILOVER.warning(cause, ClusterKey.FETCH));
     } catch (IOException e) {
-      // The checks of the store and of the daemon report such a fault.
+      return List.of(); // The checks of the store and of the daemon report such a fault.
     }
-    return missing;
   }
 
   private static List<CheckResult> foreignKeys(GuestStore store) throws IOException {
@@ -156,11 +133,8 @@ public final class FailoverInquiry {
         : List.of(Topic.FAILOVER.warning(ProblemKind.FAILOVER_FAILS, store.mismatch(keys), ""));
   }
 
-  /** Runs the failover check. On a host without HA, it says only what that host lacks. */
+  /** Runs the failover check on a member of a cluster. */
   static List<CheckResult> check(LeaseDirectory leases, LeaseholdConfig config, Terminal terminal) {
-    if (!config.restarts().isOn()) {
-      return missingHere(leases, config);
-    }
     GuestStore store = GuestStores.readOnly(config.diskLeaseDir());
     try {
       List<CheckResult> findings = new ArrayList<>(foreignKeys(store));
@@ -179,7 +153,6 @@ public final class FailoverInquiry {
       }
       findings.addAll(check.findings());
       findings.addAll(connectionFaults(facts, config, terminal));
-      findings.addAll(withoutRecord(facts, config));
       findings.addAll(leftovers(facts, config));
       return findings;
     } catch (ClusterKeyException e) {
@@ -192,13 +165,13 @@ public final class FailoverInquiry {
   }
 
   /**
-   * Tries the connections for migrations between this host and the other live hosts. Only a cluster
-   * with HA has sealed names of hosts, so no other cluster is tried. Blocks on storage.
+   * Tries the connections for migrations between this host and the other live hosts. Only hosts
+   * with sealed names are tried. Blocks on storage.
    */
   public static List<Problem> tryConnections(
       LeaseDirectory leases, LeaseholdConfig config, Terminal terminal) {
     Optional<DaemonReport> daemon = DaemonInquiry.ask(leases, System.getenv()).joined();
-    if (!config.restarts().isOn() || daemon.isEmpty()) {
+    if (daemon.isEmpty()) {
       return List.of();
     }
     try {
@@ -225,20 +198,6 @@ public final class FailoverInquiry {
 
   private static CheckResult unknown(String cause, String remedy) {
     return Topic.FAILOVER.warning("it is not known which guests would fail over: " + cause, remedy);
-  }
-
-  /** Names the guests of this host that should have HA, and of which no other host knows. */
-  private static List<CheckResult> withoutRecord(FailoverFacts facts, LeaseholdConfig config) {
-    List<CheckResult> findings = new ArrayList<>();
-    List<GuestRecord> known = facts.running();
-    for (String name : LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS)) {
-      GuestFiles.of(name)
-          .filter(guest -> !guest.isHelper() && wantsHa(guest, facts, config))
-          .filter(guest -> known.stream().noneMatch(it -> it.uuid().equals(guest.uuid())))
-          .map(FailoverInquiry::withoutRecord)
-          .ifPresent(findings::add);
-    }
-    return findings;
   }
 
   /**
@@ -270,24 +229,5 @@ public final class FailoverInquiry {
             .formatted(name, host),
         "unless you want that definition: virsh undefine --keep-nvram --keep-tpm "
             + ShellWord.of(name));
-  }
-
-  private static boolean wantsHa(GuestFiles guest, FailoverFacts facts, LeaseholdConfig config) {
-    return facts
-        .policyOf(guest.uuid().toString())
-        .ha()
-        .orElseGet(() -> config.restarts().wants(guest.autostart()));
-  }
-
-  private static CheckResult withoutRecord(GuestFiles guest) {
-    String message = "guest " + guest.name() + " on this host would not fail over: ";
-    return guest.disks().isEmpty()
-        ? Topic.FAILOVER.warning(message + "it has no disk with an exclusive lease", "")
-        : Topic.FAILOVER
-            .warning(
-                ProblemKind.DEFINITION_NOT_KEPT,
-                message + "its definition is not saved in the cluster",
-                "\"leasehold status\" says why")
-            .with(Field.GUEST, guest.name());
   }
 }

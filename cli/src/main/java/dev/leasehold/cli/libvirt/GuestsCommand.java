@@ -67,10 +67,9 @@ import picocli.CommandLine.Parameters;
     header = "show the state and the host of each guest; pause its failover",
     description =
         """
-        With high availability (leasehold ha), the definition of each guest is kept
-        beside the leases. This shows each guest's state, the host that has it or had
-        it last, whether its disks are protected from split brain, and whether it can
-        fail over. GUEST is a name or a UUID. Needs root.
+        Shows each guest's state, the host that has it or had it last, whether its
+        disks are protected from split brain, and whether it can fail over. A host that
+        has only locks lists its own guests. GUEST is a name or a UUID. Needs root.
         """,
     footer =
         """
@@ -161,7 +160,8 @@ public final class GuestsCommand extends Subcommand {
     Bounds.check("--pause", pause, 0, MAX_PAUSE);
     if (forget || firmware.isPresent()) {
       String guest = requireName();
-      return Requester.run(terminal, cluster -> requestRemedy(guest, cluster));
+      String command = "leasehold guests " + (forget ? "--forget" : "--firmware");
+      return Requester.run(command, terminal, cluster -> requestRemedy(guest, cluster));
     }
     LeaseholdConfig config = Configuration.readUsual().config();
     if (forceResume) {
@@ -170,6 +170,12 @@ public final class GuestsCommand extends Subcommand {
     }
     if (endCopy) {
       terminal.print(CopyEnd.end(requireName(), config));
+      return ExitCode.OK.number();
+    }
+    if (pause.isPresent() || xml) {
+      Configuration.requireCluster(config, "leasehold guests " + (xml ? "--xml" : "--pause"));
+    } else if (!Configuration.isMember(config)) {
+      listOwnGuests(config, terminal);
       return ExitCode.OK.number();
     }
     try {
@@ -190,12 +196,7 @@ public final class GuestsCommand extends Subcommand {
 
   /** Asks this host's daemon to forget a guest, or to note a choice of its firmware state. */
   private int requestRemedy(String guest, Requester cluster) throws IOException, Failure {
-    if (cluster.store().isEmpty()) {
-      throw new UsageException(
-          "HA is off on this host, so its daemon uses no records of guests\n"
-              + "Run this on a host with HA.");
-    }
-    GuestStore store = cluster.store().get();
+    GuestStore store = cluster.store();
     UUID uuid = forget ? one(called(guest, store.records())).uuid() : uuidOf(guest, store);
     return cluster.ask(
         cluster.daemonOf(cluster.machine().name()),
@@ -255,11 +256,33 @@ public final class GuestsCommand extends Subcommand {
         : GuestFiles.of(name).map(GuestFiles::uuid).or(() -> GuestFiles.uuidOf(name));
   }
 
+  /** Lists the guests of a host that has only locks, and so keeps no records. */
+  private void listOwnGuests(LeaseholdConfig config, Terminal terminal) throws Failure {
+    LeaseDirectory leases = LeaseDirectory.ofDaemon(config.diskLeaseDir());
+    Optional<Report> report = View.of(leases, Detail.HOSTS, terminal).report().report();
+    if (report.isEmpty()) {
+      throw new Failure(
+          ExitCode.UNAVAILABLE,
+          "this host's daemon does not list its guests\n\"leasehold status\" says why.");
+    }
+    List<Guest> rows =
+        report.get().guests().stream()
+            .filter(it -> guestName.isEmpty() || matchesName(it, guestName.get()))
+            .toList();
+    if (guestName.isPresent() && rows.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "this host has no guest %s%n\"leasehold guests\" shows those that are known."
+              .formatted(Printable.line(guestName.get())));
+    }
+    new Listing(rows, List.of(), Optional.empty(), Optional.empty()).print(config, json, terminal);
+  }
+
   /**
    * Lists the guests of the daemon's report.
    *
-   * @return false if the caller has to read the guest records. That is so if the daemon does not
-   *     read them, as without HA, or if the report lacks the named guest
+   * @return false if the caller has to read the guest records. That is so if the daemon has not
+   *     read them lately, or if the report lacks the named guest
    * @throws Failure if the records would have to be read, and the storage does not answer
    */
   private boolean drawReport(View view, LeaseholdConfig config, Terminal terminal) throws Failure {
@@ -487,23 +510,14 @@ public final class GuestsCommand extends Subcommand {
         List<Instant> restarts = history.map(GuestHistory::restarts).orElse(List.of());
         all.add(new GuestJson(row, history.map(GuestHistory::since), restarts, paused));
       }
-      if (!config.restarts().isOn() && rows.stream().anyMatch(row -> row.uuid().isPresent())) {
-        terminal.printError(
-            "HA is off on this host: its guests do not fail over, and it restarts no guests of"
-                + " other hosts\n"
-                + "The list shows only what hosts with HA have recorded. \"leasehold ha\" says"
-                + " more.");
-      }
       String directory = config.diskLeaseDir();
       if (json) {
         Optional<Instant> asOf = readAt.map(at -> at.truncatedTo(ChronoUnit.SECONDS));
         terminal.print(Json.indented(new ListJson(directory, all, staleness, asOf)));
       } else {
-        String advice = config.restarts().isOn() ? "" : "; enable HA: leasehold ha on";
         terminal.printWrapped(
             StatusText.notCurrent(staleness)
-                + GuestTable.of(rows, now)
-                    .orElse("no guest is known in " + directory + advice + "\n"));
+                + GuestTable.of(rows, now).orElse("no guest is known in " + directory + "\n"));
       }
     }
   }
@@ -534,9 +548,7 @@ public final class GuestsCommand extends Subcommand {
         record.isProtected(),
         record.guest().wantsRestart() ? Guest.Ha.ON : Guest.Ha.OFF,
         Optional.empty(),
-        isStopped
-            ? ""
-            : "this host's daemon has not joined yet, or has no HA; see \"leasehold status\"");
+        isStopped ? "" : "this host's daemon has not joined yet; see \"leasehold status\"");
   }
 
   record ListJson(

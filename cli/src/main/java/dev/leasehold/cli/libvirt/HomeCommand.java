@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
 
         This moves each GUEST, or else all guests that are away, as "leasehold
         migrate" does. Run it on any host. The exit code is 1 if a guest stays away.
-        Needs root and a cluster with HA.
+        Needs root and a cluster.
         """,
     footer =
         """
@@ -69,16 +69,10 @@ public final class HomeCommand extends Subcommand {
     if (onlyHome.isPresent() && !names.isEmpty()) {
       throw new UsageException("give either GUEST or --host");
     }
-    return Requester.run(terminal, this::execute);
+    return Requester.run("leasehold home", terminal, this::execute);
   }
 
   private int execute(Requester host) throws IOException, Failure {
-    if (host.store().isEmpty()) {
-      throw new Failure(
-          ExitCode.BAD_CONFIGURATION,
-          "HA is not set up, so guests have no homes\n"
-              + "Run this on a guest's host: leasehold migrate GUEST HOST");
-    }
     Homes homes = new Homes(host.facts());
     List<GuestRecord> guests = new ArrayList<>();
     for (String name : names) {
@@ -114,7 +108,7 @@ public final class HomeCommand extends Subcommand {
     if (host.isEmpty()) {
       throw new Failure(
           ExitCode.NO_INPUT,
-          "the cluster has no host %s with HA\n\"leasehold status\" shows the hosts."
+          "the cluster has no host %s\n\"leasehold status\" shows the hosts."
               .formatted(Printable.line(name)));
     }
     return host.get();
@@ -123,7 +117,7 @@ public final class HomeCommand extends Subcommand {
   /** Writes a home into a guest's policy. */
   static void assign(Requester host, GuestRecord guest, String home) throws IOException {
     Home.Assignment assignment = new Home.Assignment(home, UUID.randomUUID());
-    host.store().orElseThrow().change(guest.uuid().toString(), it -> it.withHome(assignment));
+    host.store().change(guest.uuid().toString(), it -> it.withHome(assignment));
     host.printLine("The home of guest %s is now %s.".formatted(guest.guest().name(), home));
   }
 }

@@ -65,7 +65,9 @@ public final class MigrateCommand extends Subcommand {
       flags.add(Request.Flag.ACCEPT_DISKS);
     }
     return Requester.run(
-        terminal, host -> cancels ? cancel(host) : new Relocation(host, flags).move(guest, target));
+        "leasehold migrate",
+        terminal,
+        host -> cancels ? cancel(host) : new Relocation(host, flags).move(guest, target));
   }
 
   private int cancel(Requester host) throws IOException, Failure {

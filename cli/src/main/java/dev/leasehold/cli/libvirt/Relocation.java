@@ -3,7 +3,6 @@ package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
-import dev.leasehold.console.args.UsageException;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.Homes;
 import dev.leasehold.ha.record.GuestRecord;
@@ -35,10 +34,6 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
     }
     if (target.filter(host::isHere).isPresent()) {
       return reportAlreadyOn(guest, target.get());
-    }
-    if (target.isEmpty() && host.store().isEmpty()) {
-      throw new UsageException(
-          "HA is not set up, so Leasehold cannot choose a host\nName the HOST.");
     }
     boolean _ = host.announceLongPause();
     return host.ask(host.daemonOf(here), Request.Kind.MOVE, process.get(), target, flags);

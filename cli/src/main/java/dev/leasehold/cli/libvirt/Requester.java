@@ -11,12 +11,10 @@ import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
-import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.host.GuestFiles;
-import dev.leasehold.ha.host.LibvirtMoves;
 import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.Homes;
@@ -70,7 +68,7 @@ final class Requester {
   private final LeaseholdConfig config;
   private final ThisMachine machine;
   private final Terminal terminal;
-  private final Optional<GuestStore> store;
+  private final GuestStore store;
   private final Requests requests;
 
   /** The number of the signal that has interrupted the command; 0 if there was none. */
@@ -83,16 +81,9 @@ final class Requester {
   private Requester(LeaseholdConfig config, Terminal terminal) throws IOException {
     this.config = config;
     this.terminal = terminal;
-    this.store =
-        config.restarts().isOn() ? Optional.of(GuestStores.writable(config)) : Optional.empty();
-    this.machine =
-        store.isPresent()
-            ? ThisMachine.of(StateDirectory.path(), config, HostPorts.system().networkCards())
-            : ThisMachine.withoutId(config);
-    this.requests =
-        store
-            .map(GuestStore::requests)
-            .orElseGet(() -> Requests.local(LibvirtMoves.recordsIn(LibvirtMoves.usualDirectory())));
+    this.store = GuestStores.writable(config);
+    this.machine = ThisMachine.of(StateDirectory.path(), config, HostPorts.system().networkCards());
+    this.requests = store.requests();
   }
 
   /** Work that makes requests, and returns the command's exit code. */
@@ -101,10 +92,15 @@ final class Requester {
     int run(Requester host) throws IOException, Failure;
   }
 
-  /** Runs work on this host, and turns its faults into messages. */
-  static int run(Terminal terminal, Work work) throws Failure {
+  /**
+   * Runs work on a member of a cluster, and turns its faults into messages.
+   *
+   * @param command the command as the user has typed it, such as {@code leasehold drain}
+   */
+  static int run(String command, Terminal terminal, Work work) throws Failure {
     OwnDirectory.requireRoot("move, start, stop or change guests");
     LeaseholdConfig config = Configuration.readUsual().config();
+    Configuration.requireCluster(config, command);
     try {
       return work.run(new Requester(config, terminal));
     } catch (IOException e) {
@@ -145,16 +141,6 @@ final class Requester {
 
   /** Finds the daemon of a host that is alive, and waits a moment for one that is joining. */
   Host daemonOf(String host) throws IOException, Failure {
-    if (store.isEmpty()) {
-      if (!isHere(host)) {
-        throw new UsageException(
-            "HA is not set up, so this host cannot ask %1$s\nRun this on %1$s."
-                .formatted(Printable.line(host)));
-      }
-      var _ = daemon();
-      return new Host(
-          machine.name(), Request.Addressee.local(machine.id(), HostPorts.clock().wallTime()));
-    }
     String id = machineOf(host);
     for (long since = System.nanoTime(); ; pause("host " + host)) {
       Optional<GuestStore.Offer> offer =
@@ -417,22 +403,21 @@ final class Requester {
     return facts().runs(record);
   }
 
-  /** Reads what is known of all guests and hosts, in a cluster with HA. */
+  /** Reads what is known of all guests and hosts. */
   FailoverFacts facts() throws IOException {
-    return FailoverInquiry.facts(store.orElseThrow(), config, daemon());
+    return FailoverInquiry.facts(store, config, daemon());
   }
 
-  /** Returns the id of the machine that has last had a host name, in a cluster with HA. */
+  /** Returns the id of the machine that has last had a host name. */
   String machineOf(String host) throws IOException, Failure {
     if (isHere(host)) {
       return machine.id();
     }
-    Optional<GuestStore.Offer> offer = store.orElseThrow().offerOf(host);
+    Optional<GuestStore.Offer> offer = store.offerOf(host);
     if (offer.isEmpty()) {
       throw new Failure(
           ExitCode.NO_INPUT,
-          "no host with HA is called %s\nSee \"leasehold status\"."
-              .formatted(Printable.line(host)));
+          "the cluster has no host %s\nSee \"leasehold status\".".formatted(Printable.line(host)));
     }
     return offer.get().machine();
   }
@@ -443,7 +428,7 @@ final class Requester {
    * @throws Failure if several guests have that name
    */
   Optional<GuestRecord> recordCalled(String guest) throws IOException, Failure {
-    return GuestsCommand.listed(guest, store.isPresent() ? store.get().records() : List.of());
+    return GuestsCommand.listed(guest, store.records());
   }
 
   /** Prints for how long slow storage will pause guests; false if the pause is short. */
@@ -470,19 +455,16 @@ final class Requester {
     return machine;
   }
 
-  /** Returns the records of guests; empty in a cluster without HA. */
-  Optional<GuestStore> store() {
+  GuestStore store() {
     return store;
   }
 
   /**
-   * Reads the homes of all guests; empty in a cluster without HA. All hosts count as alive, so that
-   * a drain can be ended before the daemon has joined.
+   * Reads the homes of all guests. All hosts count as alive, so that a drain can be ended before
+   * the daemon has joined.
    */
-  Optional<Homes> homes() throws IOException {
-    return store.isEmpty()
-        ? Optional.empty()
-        : Optional.of(new Homes(FailoverInquiry.facts(store.get(), config, _ -> true)));
+  Homes homes() throws IOException {
+    return new Homes(FailoverInquiry.facts(store, config, _ -> true));
   }
 
   /**

@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
         """
         Starts a guest that provably runs nowhere, with the checks of a failover, even
         if it has no HA or its host is down. Without HOST, it starts on its last host,
-        or else where a failover would put it. Needs root and a cluster with HA.
+        or else where a failover would put it. Needs root and a cluster.
         """,
     footer =
         """
@@ -40,7 +40,7 @@ public final class StartCommand extends Subcommand {
 
   @Override
   public int run(Terminal terminal) throws Failure {
-    return Requester.run(terminal, this::start);
+    return Requester.run("leasehold start", terminal, this::start);
   }
 
   private int start(Requester host) throws IOException, Failure {

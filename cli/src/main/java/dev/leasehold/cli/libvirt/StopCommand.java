@@ -35,6 +35,7 @@ public final class StopCommand extends Subcommand {
   @Override
   public int run(Terminal terminal) throws Failure {
     Set<Request.Flag> flags = force ? Set.of(Request.Flag.FORCE) : Set.of();
-    return Requester.run(terminal, host -> host.askItsHost(guest, Request.Kind.STOP, flags));
+    return Requester.run(
+        "leasehold stop", terminal, host -> host.askItsHost(guest, Request.Kind.STOP, flags));
   }
 }

@@ -41,7 +41,7 @@ import picocli.CommandLine.Option;
     description =
         """
         The first line says whether all guests run, and whether any one host may
-        fail. Without HA, it says whether this host's guests are protected.
+        fail. With only locks, it says whether this host's guests are protected.
         Below it are the problems with their remedies, the hosts and the guests. A host
         is alive while it writes heartbeats, unresponsive when they are overdue, and
         down when its leases have expired. The command changes nothing.

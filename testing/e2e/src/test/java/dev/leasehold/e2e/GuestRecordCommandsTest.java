@@ -114,7 +114,6 @@ class GuestRecordCommandsTest {
         .startsWith("no guest is known");
     assertThat(Sandbox.query(() -> leasehold("guests", "web", "--xml")).expect(0).out())
         .isEqualTo(XML);
-    assertThat(leasehold("guests", "web", "--forget").expect(64).err()).contains("HA is off");
 
     store.keep(crashedWeb(NEW), GuestArchive.EMPTY);
     assertThat(leasehold("cleanup", "--dry-run").expect(0).out())

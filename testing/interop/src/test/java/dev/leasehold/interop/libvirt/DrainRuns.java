@@ -522,29 +522,16 @@ class DrainRuns {
     play(DrainRuns::retire);
   }
 
-  /** A host that has no restart_guests acts as it does in a cluster without HA. */
-  private static void drainWithoutHa(LibvirtLab lab) {
-    reconfigure(lab, "s/^restart_guests/#&/");
-    assertThat(drain(lab, "b").failed().output()).contains("--to HOST");
-    assertThat(lab.leasehold("b", "guests").succeeded().output())
-        .contains("HA is off on this host");
-    drain(lab, "b", "--to", "laba").succeeded();
-    assertThat(running(lab, "a")).containsExactly("web");
-    reconfigure(lab, "s/^#restart_guests/restart_guests/");
-    await("labb takes guests", () -> drain(lab, "a", "--dry-run").code() == 0);
-  }
-
   private static void retire(LibvirtLab lab) {
     guest(lab, "web");
     guest(lab, "off");
     virsh(lab, "a", "start web; start off; destroy off");
     assertThat(drain(lab, "a", "--to", "mistyped").failed().output())
-        .contains("libvirt on host mistyped cannot be reached")
+        .contains("the cluster has no host mistyped")
         .doesNotContain("is drained");
     drain(lab, "a").succeeded();
     assertThat(drain(lab, "b", "laba", "--end").succeeded().output())
         .contains("Host laba takes guests again");
-    drainWithoutHa(lab);
     assertThat(lab.leasehold("b", "retire", "laba").failed().output())
         .contains("host laba is alive");
     drain(lab, "a").succeeded();

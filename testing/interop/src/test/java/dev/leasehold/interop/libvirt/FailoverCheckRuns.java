@@ -152,13 +152,7 @@ class FailoverCheckRuns {
   private static void hostWithoutHa(LibvirtLab lab) {
     assertThat(await(lab, "a", "status --no-wait", said -> said.contains("host labb has no HA")))
         .contains("its daemon runs without restart_guests");
-    assertThat(
-            await(
-                lab,
-                "b",
-                "check",
-                said -> said.contains("HA is on for laba, but not for this host")))
-        .contains("restart_guests is not set here", "it lacks the cluster key");
+    await(lab, "b", "check", said -> said.contains("lacks the key of the cluster of laba"));
     assertThat(lab.leasehold("a", "check").output())
         .containsPattern("warning +failover: .* 0 of 11 HA guests would fail over");
     lab.bringKey();
