@@ -120,8 +120,7 @@ final class SettingsFollower {
         membership.requireMounted(); // Another store may have taken its place.
         wanted = next;
       }
-      Optional<String> refusal =
-          accepted.refusal().filter(_ -> sealed.key().isPresent() || !optsOut());
+      Optional<String> refusal = accepted.refusal();
       refusal
           .filter(_ -> sealed.key().isPresent() && following.fault().isEmpty())
           .ifPresent(services.log()::settingsRefused);
@@ -179,14 +178,8 @@ final class SettingsFollower {
       }
     }
     keys.removeAll(List.of(Key.IO_TIMEOUT, Key.WATCHDOG_FIRE_TIMEOUT));
-    if (optsOut()) {
-      keys.remove(Key.RESTART_GUESTS);
-    }
-    return Set.copyOf(keys);
-  }
 
-  private boolean optsOut() {
-    return services.config().restarts().optsOut();
+    return Set.copyOf(keys);
   }
 
   private boolean hasPublished(StoreMembership store, int fireTimeout) {

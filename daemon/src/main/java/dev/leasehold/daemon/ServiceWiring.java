@@ -3,9 +3,10 @@ package dev.leasehold.daemon;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.cluster.host.Mode;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.daemon.failover.AutostartService;
 import dev.leasehold.daemon.failover.FailoverService;
-import dev.leasehold.daemon.failover.RecordWithdrawal;
 import dev.leasehold.daemon.fence.FencingService;
 import dev.leasehold.daemon.http.HttpService;
 import dev.leasehold.daemon.libvirt.ClusterService;
@@ -18,13 +19,15 @@ import dev.leasehold.daemon.service.OpenServices;
 import dev.leasehold.daemon.startup.Settings;
 import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.daemon.status.StatusProvider;
-import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.report.status.GuestSource;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/** Creates the services that a daemon's settings ask for, and starts them in order. */
+/**
+ * Creates the services that a daemon's settings ask for, and starts them in order. Only this class
+ * asks for the {@link Mode} of the host.
+ */
 record ServiceWiring(DaemonContext context, OpenServices.Starter starter, DaemonView view) {
 
   void start(Settings settings) throws IOException {
@@ -45,15 +48,40 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter, Daemon
   private StatusProvider startWithLibvirt(LeaseholdConfig config) throws IOException {
     ClusterService cluster = new ClusterService(context, config, view.version());
     context.problems().mutes().follow(cluster.cluster()::mutes);
+    return switch (Mode.of(config, ClusterKey.FILE)) {
+      case LOCKS_ONLY -> startLocksOnly(config, cluster);
+      case CLUSTER -> startMember(config, cluster);
+    };
+  }
+
+  private StatusProvider startLocksOnly(LeaseholdConfig config, ClusterService cluster)
+      throws IOException {
+    AutostartService autostart = new AutostartService(context, config, cluster);
+    StatusProvider status = startSanlock(config, Optional.empty());
+    starter.start(() -> cluster);
+    starter.start(autostart::guestWatch);
+    starter.start(() -> autostart);
+    starter.start(
+        () ->
+            new LibvirtService(
+                context,
+                config,
+                cluster,
+                autostart.startListener(),
+                autostart.guestWatch().libvirt()));
+    starter.start(cluster::unprotected);
+    Optional<FencingService> _ = startFencing(config);
+    return status;
+  }
+
+  private StatusProvider startMember(LeaseholdConfig config, ClusterService cluster)
+      throws IOException {
     FailoverService failover = new FailoverService(context, config, cluster);
     StatusProvider status = startSanlock(config, Optional.of(failover));
     starter.start(() -> cluster);
     // The controllers of guests come before libvirt's socket, because they judge the autostarts.
     starter.start(failover::guestWatch);
     starter.start(() -> failover);
-    if (!config.restarts().isOn() && ThisMachine.hasId(StateDirectory.path())) {
-      starter.start(() -> new RecordWithdrawal(context, config, cluster));
-    }
     starter.start(() -> newLibvirtService(config, cluster, failover));
     starter.start(cluster::unprotected);
     startFencing(config).ifPresent(fencing -> failover.fenceBy(fencing::wanted));

@@ -35,7 +35,7 @@ final class DemoFailover implements Ports.DaemonPort {
   private static final int SPEED = 10;
 
   private static final RestartPolicy ALL_GUESTS =
-      new RestartPolicy(RestartPolicy.Scope.ALL, List.of(), 0, false);
+      new RestartPolicy(RestartPolicy.Scope.ALL, List.of(), 0);
 
   private final GuestScheduler scheduler;
   private volatile Optional<String> outcome = Optional.empty();
@@ -62,7 +62,7 @@ final class DemoFailover implements Ports.DaemonPort {
                 new VirtualTasks(HostPorts.clock(), (_, _) -> {}),
                 action -> Threads.start("demo-guest", action),
                 cluster,
-                Optional.of(store),
+                store,
                 notes,
                 libvirt,
                 libvirt,

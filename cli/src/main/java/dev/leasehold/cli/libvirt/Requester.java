@@ -316,10 +316,7 @@ final class Requester {
   private boolean isAlive(Host host) {
     try {
       DaemonReport report = daemon();
-      return host.addressee()
-          .member()
-          .map(it -> FailoverInquiry.isAlive(it, report, config))
-          .orElse(true);
+      return FailoverInquiry.isAlive(host.addressee().member(), report, config);
     } catch (IOException e) {
       return false;
     }

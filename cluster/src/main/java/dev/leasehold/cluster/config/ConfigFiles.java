@@ -60,19 +60,12 @@ public final class ConfigFiles {
    */
   private final Optional<ConfigFiles> alone;
 
-  /**
-   * Copies {@code files}, and lets the cluster's settings override their values. The exception is a
-   * host's own {@code restart_guests = "none"}.
-   */
+  /** Copies {@code files}, and lets the cluster's settings override their values. */
   private ConfigFiles(ConfigFiles files, ClusterSettings cluster) {
     alone = Optional.of(files);
     found.putAll(files.found);
     remarks.addAll(files.remarks);
-    ClusterSettings overriding =
-        files.config.restarts().optsOut()
-            ? cluster.withRestartGuestsOf(ClusterSettings.NONE)
-            : cluster;
-    overriding.values().forEach(this::override);
+    cluster.values().forEach(this::override);
     LeaseholdConfig merged = files.config;
     try {
       merged = new ConfigValues(found).config();

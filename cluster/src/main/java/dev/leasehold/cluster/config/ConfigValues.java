@@ -118,16 +118,12 @@ final class ConfigValues {
   }
 
   private RestartPolicy restarts() {
-    RestartPolicy.Scope guests = RestartPolicy.Scope.of(text(Key.RESTART_GUESTS).orElse("none"));
-    ConfigFiles.Found line = found.get(Key.RESTART_GUESTS);
-    boolean isOwn = line != null && !line.place().equals(ClusterSettings.SOURCE);
     return new RestartPolicy(
-        guests,
+        RestartPolicy.Scope.of(text(Key.RESTART_GUESTS).orElse("none")),
         tokens(Key.RESTART_FIRST),
         duration(Key.RESTART_WAIT, Duration.ZERO),
         number(Key.RESTART_RESERVE).orElse(RestartPolicy.DEFAULT.reserve()),
-        number(Key.MEMORY_OVERCOMMIT).orElse(RestartPolicy.DEFAULT.overcommit()),
-        isOwn && guests == RestartPolicy.Scope.NONE);
+        number(Key.MEMORY_OVERCOMMIT).orElse(RestartPolicy.DEFAULT.overcommit()));
   }
 
   private MaintenanceSettings maintenance() {

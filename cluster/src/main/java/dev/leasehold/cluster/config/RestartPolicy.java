@@ -14,26 +14,20 @@ import java.util.stream.IntStream;
  * @param groupWait how long a group of {@code first} waits for the guest agents of the one before
  * @param reserve the memory, in MiB, that a host keeps for itself
  * @param overcommit how much of its other memory a host gives to guests, in percent
- * @param optsOut whether this host's own file says "none", which overrides the cluster's setting
  */
 public record RestartPolicy(
-    Scope guests,
-    List<String> first,
-    Duration groupWait,
-    int reserve,
-    int overcommit,
-    boolean optsOut) {
+    Scope guests, List<String> first, Duration groupWait, int reserve, int overcommit) {
   /** The policy if no key is set. */
-  public static final RestartPolicy DEFAULT = new RestartPolicy(Scope.NONE, List.of(), 1024, false);
+  public static final RestartPolicy DEFAULT = new RestartPolicy(Scope.NONE, List.of(), 1024);
 
   /** Creates a policy without a wait between groups, and without overcommitment. */
-  public RestartPolicy(Scope guests, List<String> first, int reserve, boolean optsOut) {
-    this(guests, first, Duration.ZERO, reserve, 100, optsOut);
+  public RestartPolicy(Scope guests, List<String> first, int reserve) {
+    this(guests, first, Duration.ZERO, reserve, 100);
   }
 
   /** The values of {@code restart_guests}. */
   public enum Scope {
-    /** This host keeps no records of guests, and takes no part in failover. */
+    /** The key is not set. In a cluster, that has the effect of {@link #CHOSEN}. */
     NONE,
     /** Only the guests for which {@code leasehold ha GUEST on} was run. */
     CHOSEN,
@@ -50,21 +44,22 @@ public record RestartPolicy(
 
   /**
    * Returns this policy with the cluster's current value of {@code restart_guests}. A running
-   * daemon follows changes of that value, except changes from or to "none", which need a restart.
+   * daemon follows changes of that value. Its first value needs a restart, because it may change
+   * the mode of the host.
    *
    * @param memory the records on this host's own disk that have its copy of the cluster's settings
    * @param store the path of the lease store
    */
   public RestartPolicy following(Records memory, String store) {
-    return isOn() ? following(ClusterSettings.remembered(memory, store)) : this;
+    return following(ClusterSettings.remembered(memory, store));
   }
 
   /** Like {@link #following(Records, String)}, for a copy that has been read. */
   public RestartPolicy following(ClusterSettings settings) {
     Scope set = Scope.of(settings.restartGuests().orElse("none"));
-    return !isOn() || set == Scope.NONE
+    return !isSet() || set == Scope.NONE
         ? this
-        : new RestartPolicy(set, first, groupWait, reserve, overcommit, optsOut);
+        : new RestartPolicy(set, first, groupWait, reserve, overcommit);
   }
 
   /** Whether {@code restart_guests} is set, which makes a host a member of a cluster. */
@@ -72,9 +67,14 @@ public record RestartPolicy(
     return guests != Scope.NONE;
   }
 
-  /** Whether failover is enabled on this host. */
+  /** Whether {@code restart_guests} is set. */
   public boolean isOn() {
-    return guests != Scope.NONE;
+    return isSet();
+  }
+
+  /** Returns false, because no host can opt out. */
+  public boolean optsOut() {
+    return false;
   }
 
   /** Whether a guest has high availability, unless its own policy says otherwise. */

@@ -49,12 +49,11 @@ record DeviceCheck(DeviceStore device) {
           "the lease device %s is there, with room for %s leases"
               .formatted(device.path(), layout.get().slots()));
       device.full().ifPresent(found::add);
-      if (config.restarts().isOn()
-          && device.address().equals(config.store())
+      if (device.address().equals(config.store())
           && device.size() < needed + RecordCatalog.RECORD_STRIPE * RecordCopies.STRIPE) {
         found.warning(
             Topic.DIRECTORY,
-            "the lease device %s has no room for the records of guests, so no guest can fail over"
+            "the lease device %s has no room for the records of guests, which a cluster needs"
                 .formatted(device.path()),
             CatalogedRecords.enlargement(device.path()));
       }

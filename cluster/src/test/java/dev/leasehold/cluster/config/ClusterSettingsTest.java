@@ -79,11 +79,12 @@ class ClusterSettingsTest {
   }
 
   @Test
-  void aHostsOwnNoneOverridesTheClustersHighAvailability() throws Exception {
+  void noHostCanOverrideTheClustersHighAvailability() throws Exception {
     remember(Key.RESTART_GUESTS, "all");
     String store = "disk_lease_dir = '/mnt/a'\n";
 
-    assertThat(files(store + "restart_guests = 'none'").config().restarts().isOn()).isFalse();
+    assertThat(files(store + "restart_guests = 'none'").config().restarts().guests())
+        .isEqualTo(RestartPolicy.Scope.ALL);
     assertThat(files(store + "restart_guests = 'chosen'").config().restarts().guests())
         .isEqualTo(RestartPolicy.Scope.ALL);
   }
@@ -105,7 +106,7 @@ class ClusterSettingsTest {
   @Test
   void aPatternWithManyStarsIsMatchedWithoutBacktracking() {
     List<String> first = List.of("*a".repeat(60) + "*b", "db", "d*b*1", "ab*ba");
-    RestartPolicy policy = new RestartPolicy(RestartPolicy.Scope.ALL, first, 0, false);
+    RestartPolicy policy = new RestartPolicy(RestartPolicy.Scope.ALL, first, 0);
 
     assertThat(
             Stream.of("a".repeat(200), "a".repeat(60) + "b", "db", "db1", "dxbx1", "aba", "abba"))

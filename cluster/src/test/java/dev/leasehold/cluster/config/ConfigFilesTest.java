@@ -59,7 +59,7 @@ class ConfigFilesTest {
                 Optional.empty(),
                 Optional.empty(),
                 List.of(),
-                new RestartPolicy(RestartPolicy.Scope.NONE, List.of(), 1024, false),
+                new RestartPolicy(RestartPolicy.Scope.NONE, List.of(), 1024),
                 List.of(),
                 OutageSettings.DEFAULT,
                 MaintenanceSettings.DEFAULT));
@@ -128,8 +128,7 @@ class ConfigFilesTest {
                     List.of("dns", "db*"),
                     Duration.ofSeconds(90),
                     0,
-                    150,
-                    false),
+                    150),
                 List.of("/images", "/a,b"),
                 OutageSettings.DEFAULT,
                 new MaintenanceSettings(

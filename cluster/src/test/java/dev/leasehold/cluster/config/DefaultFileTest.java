@@ -36,8 +36,7 @@ class DefaultFileTest {
     String examples =
         DefaultFile.settings()
             .lines()
-            // A "none" that is written out also overrides the cluster's setting.
-            .filter(line -> isExample(line) || line.equals("restart_guests = \"none\""))
+            .filter(DefaultFileTest::isExample)
             .collect(Collectors.joining("\n"));
     assertThat(parse(DefaultFile.settings())).isEqualTo(parse(examples));
   }

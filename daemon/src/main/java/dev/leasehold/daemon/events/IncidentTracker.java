@@ -190,9 +190,7 @@ public final class IncidentTracker {
     Optional<String> lostWith = Optional.ofNullable(facts.get("lost_with")).map(Object::toString);
     return switch (name) {
       case HOST_DEAD, HOST_FENCED, LEASE_TAKEN_OVER ->
-          // Only records tell what a death means for the guests, and a host without HA has none.
-          host.filter(_ -> report.filter(Report::hasGuestRecords).isPresent())
-              .filter(it -> peers().all().stream().anyMatch(peer -> peer.name().startsWith(it)))
+          host.filter(it -> peers().all().stream().anyMatch(peer -> peer.name().startsWith(it)))
               .map(Incidents::ofHost);
       case AUTOSTART_SKIPPED -> host.map(_ -> Incidents.ofHost(peers().ownName()));
       case GUEST_RESTARTED -> {

@@ -83,7 +83,7 @@ public final class ClusterOverview {
   /**
    * Creates the overview of one daemon.
    *
-   * @param outlook empty on a host without HA
+   * @param outlook empty in the simulator, which has no failover check
    */
   public ClusterOverview(
       LeaseManager manager,
@@ -108,15 +108,13 @@ public final class ClusterOverview {
   }
 
   private List<Listed> ownUnrecorded(List<GuestRecord> records) {
-    boolean areRead =
-        ports.records().isEmpty()
-            || scheduler.decidedBy().filter(it -> !it.keys().isEmpty()).isPresent();
+    boolean areRead = scheduler.decidedBy().filter(it -> !it.keys().isEmpty()).isPresent();
     return unrecorded.own(Optional.of(records).filter(_ -> areRead), ports.clock().wallTime());
   }
 
   /**
    * Returns the unrecorded guests of all hosts. A reinstalled host has left an older offer under
-   * its name, and a host that has turned HA off has left its last one. Neither offer counts.
+   * its name, and a host that has lost its key has left its last one. Neither offer counts.
    *
    * @param cluster empty if nothing current is known of the other hosts
    */
@@ -295,16 +293,13 @@ public final class ClusterOverview {
     }
     List<GuestRecord> records = all.stream().map(GuestScheduler.Status::record).toList();
     UnrecordedGuests.Rows rows =
-        UnrecordedGuests.allRows(
-            guests, records, hostLists(records, cluster), ports.records().isPresent());
+        UnrecordedGuests.allRows(guests, records, hostLists(records, cluster));
     rows.guests().forEach(report::addGuest);
     rows.problems().forEach(report::addProblem);
-    if (ports.records().isPresent()) {
-      report.covered(
-          scheduler.decidedBy().filter(this::provesStates).isPresent()
-              && all.stream().noneMatch(it -> it.decision().reason() == GuestReason.RUNS_UNRECORDED)
-              && cluster.filter(it -> isCovered(guests, it)).isPresent());
-    }
+    report.covered(
+        scheduler.decidedBy().filter(this::provesStates).isPresent()
+            && all.stream().noneMatch(it -> it.decision().reason() == GuestReason.RUNS_UNRECORDED)
+            && cluster.filter(it -> isCovered(guests, it)).isPresent());
     guests.stream()
         .filter(guest -> guest.failoverAt().isPresent())
         .collect(Collectors.groupingBy(Guest::host, TreeMap::new, Collectors.toList()))

@@ -144,6 +144,11 @@ final class DaemonSite implements Ports.DaemonPort {
 
   @Override
   public void report(GuestEvent event) {
+    report(event, context);
+  }
+
+  /** Adds the event of a guest to the daemon's events. */
+  static void report(GuestEvent event, DaemonContext context) {
     EventName name =
         switch (event.kind()) {
           case CRASHED -> EventName.GUEST_CRASHED;

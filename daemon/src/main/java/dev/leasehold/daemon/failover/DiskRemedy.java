@@ -13,16 +13,16 @@ enum DiskRemedy {
   REPAIR,
   /** The guest has HA. */
   FAILOVER,
-  /** The cluster has HA, but the guest does not. */
+  /** The guest has no HA. */
   START,
-  /** The cluster has no HA. */
+  /** The host has only locks. */
   BY_HAND;
 
   /** Returns the steps in words for people. */
   String text(String guest, String host, String storage) {
     String name = ShellWord.of(guest);
     String repair = "repair %s on %s".formatted(storage, host);
-    String drain = this == BY_HAND ? "leasehold drain --to HOST" : "leasehold drain";
+    String drain = this == BY_HAND ? "virsh migrate" : "leasehold drain";
     String reset =
         ("%s. If that takes too long, and %s works on another host, run on %s: \"%s\", which moves"
              + " the healthy guests; then \"reboot --force --no-sync\", which resets %3$s with all"

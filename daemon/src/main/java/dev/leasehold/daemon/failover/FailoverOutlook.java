@@ -101,8 +101,8 @@ final class FailoverOutlook {
   }
 
   /**
-   * Returns the problems of namesakes, of hosts without HA, and of hosts whose guests would not all
-   * fail over.
+   * Returns the problems of namesakes, of hosts that keep no records, and of hosts whose guests
+   * would not all fail over.
    */
   List<Problem> problems() {
     return problems;
@@ -171,7 +171,7 @@ final class FailoverOutlook {
       // A "leasehold run" has a host id too, but HostRecord.read skips the records of runs.
       HostRecord.read(hostRecords, host.hostId())
           .filter(record -> record.member().equals(host))
-          .map(FailoverOutlook::withoutHa)
+          .map(FailoverOutlook::withoutOffer)
           .ifPresent(found::add);
     }
     found.sort(Comparator.comparing(problem -> problem.get(Field.HOST)));
@@ -181,12 +181,12 @@ final class FailoverOutlook {
     policies = facts.policies();
   }
 
-  private static Problem withoutHa(HostRecord host) {
+  private static Problem withoutOffer(HostRecord host) {
     return ProblemKind.HOST_WITHOUT_HA
         .ofHost(host.name())
         .because(
-            host.hasFailover()
-                ? "it lacks the cluster key, has another key, or has a wrong clock"
-                : "its daemon runs without restart_guests");
+            host.facts().keys().isEmpty()
+                ? "it lacks the cluster key"
+                : "it has another key or a wrong clock, or has yet to be set up or upgraded");
   }
 }

@@ -40,12 +40,10 @@ import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.HostLoad;
 import dev.leasehold.ha.record.Bulletin;
-import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.PublishedAlarms;
 import dev.leasehold.ha.record.PublishedGuests;
 import dev.leasehold.ha.record.PublishedGuests.Listed;
-import dev.leasehold.ha.record.Requests;
 import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.check.LockSocket;
@@ -78,10 +76,9 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
- * Runs the controllers of guests ({@link GuestScheduler}). A host without HA has them too, to start
- * its guests again after an outage of the storage. The service uses platform threads, because the
- * JDK's file calls block the carrier of a virtual thread, and all requests share those carriers.
- * Thread-safe.
+ * Runs the controllers of guests ({@link GuestScheduler}) on a member of a cluster. The service
+ * uses platform threads, because the JDK's file calls block the carrier of a virtual thread, and
+ * all requests share those carriers. Thread-safe.
  */
 public final class FailoverService extends Service implements LeaseListener, GuestSource {
 
@@ -89,9 +86,6 @@ public final class FailoverService extends Service implements LeaseListener, Gue
 
   /** How often the failover check and this host's offer are updated while no record changes. */
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
-
-  /** The pause between two polls on a host without HA, while no guest waits for a start. */
-  private static final Duration IDLE_INTERVAL = Duration.ofSeconds(2);
 
   /** The least pause between two rounds, because a hostile QEMU can trigger rounds at any rate. */
   private static final Duration MIN_PAUSE = Duration.ofMillis(10);
@@ -143,7 +137,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
     super(context, "restarts");
     this.config = config;
     this.cluster = cluster;
-    this.libvirt = new GuestWatchService(context, config, this::failsOver);
+    this.libvirt = new GuestWatchService(context, config, this::failsOver, DiskRemedy.START);
     this.fitness =
         new HostFitness(
             () -> LockSocket.unasked(config), libvirt.watch(), context.clock()::bootNanos);
@@ -162,24 +156,15 @@ public final class FailoverService extends Service implements LeaseListener, Gue
     try {
       startControllers();
     } catch (IOException e) {
-      if (config.restarts().isOn()) {
-        fault(
-            "start",
-            "%s: %s; fix that and restart the daemon".formatted(e.getMessage(), Reason.of(e)));
-      } else {
-        context.log().warn("guests will not be started again after an outage: " + Reason.of(e));
-      }
+      fault(
+          "start",
+          "%s: %s; fix that and restart the daemon".formatted(e.getMessage(), Reason.of(e)));
     }
   }
 
   private void startControllers() throws IOException {
     Path state = context.environment().stateDirectory();
-    boolean hasHa = config.restarts().isOn();
-    // Only a host with HA gets an id, because that id says that records may name this host.
-    ThisMachine machine =
-        hasHa
-            ? ThisMachine.of(state, config, cluster.host().networkCards())
-            : ThisMachine.withoutId(config);
+    ThisMachine machine = ThisMachine.of(state, config, cluster.host().networkCards());
     Ports.Settings settings =
         new Ports.Settings(
             machine.id(),
@@ -189,11 +174,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
             config.maintenance().rebootWait(),
             autostartDelay(),
             new KnownStore(cluster.host(), cluster.cluster().store()).ownMembers());
-    // A daemon that runs beside the host's own daemon must leave that daemon's notes alone.
-    Path notesBelow =
-        hasHa || context.environment().ownsState() ? state : context.environment().runDirectory();
-    GuestNotes notes = openNotes(notesBelow);
-    Optional<GuestStore> store = hasHa ? Optional.of(openStore(state)) : Optional.empty();
+    GuestStore store = openStore(state);
     LocalGuests guests =
         new LocalGuests(
             config,
@@ -204,9 +185,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
             context.log()::info);
     DefinitionFiles definitions =
         new DefinitionFiles(config, state, context.clock(), context.log()::info);
-    if (hasHa) {
-      definitions.openFirmwareNotes();
-    }
+    definitions.openFirmwareNotes();
     Ports ports =
         new Ports(
             settings,
@@ -214,8 +193,8 @@ public final class FailoverService extends Service implements LeaseListener, Gue
             context.tasks(),
             actionThreads(),
             cluster.cluster().watch(),
-            store.map(GuestRecords.class::cast),
-            notes,
+            store,
+            openNotes(state),
             guests,
             definitions,
             new GuestStarter(
@@ -236,37 +215,33 @@ public final class FailoverService extends Service implements LeaseListener, Gue
     context.manager().addListener(this);
     context.manager().leases().guardCreation(scheduler::objectionToCreating);
     Records hostRecords = cluster.cluster().store().records();
-    Optional<FailoverOutlook> outlook =
-        store.map(
-            it -> new FailoverOutlook(context, config, it, ports, hostRecords, libvirt.libvirt()));
-    ClusterOverview shown = new ClusterOverview(context.manager(), ports, scheduler, outlook);
+    FailoverOutlook outlook =
+        new FailoverOutlook(context, config, store, ports, hostRecords, libvirt.libvirt());
+    ClusterOverview shown =
+        new ClusterOverview(context.manager(), ports, scheduler, Optional.of(outlook));
     overview = Optional.of(shown);
     LibvirtGuestList list =
         new LibvirtGuestList(
             ConfigFiles.LIBVIRT.resolve("qemu"), ConfigFiles.RUNNING_GUESTS, config.localDisks());
     repeatOrWake(
         "libvirt", CHECK_INTERVAL, () -> listGuests(list, shown), context.tasks().newSignal());
-    if (hasHa) {
-      HostOffers offers =
-          new HostOffers(ports, scheduler, store.orElseThrow(), config.fenceCommand().isPresent());
-      FailoverOutlook checked = outlook.orElseThrow();
-      updateFitness();
-      repeatOrWake("check", CHECK_INTERVAL, () -> check(checked, scheduler), checkWanted);
-      repeatOrWake(
-          "offers",
-          CHECK_INTERVAL,
-          () -> {
-            if (!retired) {
-              PublishedAlarms alarms = context.events().incidents().published();
-              offers.update(
-                  checked.verdicts(),
-                  checked.diskFault(),
-                  new Bulletin(alarms, publishedGuests(shown, ports, store.orElseThrow())));
-              shown.take(offers.survey(), store.orElseThrow());
-            }
-          },
-          offerWanted);
-    }
+    HostOffers offers = new HostOffers(ports, scheduler, store, config.fenceCommand().isPresent());
+    updateFitness();
+    repeatOrWake("check", CHECK_INTERVAL, () -> check(outlook, scheduler), checkWanted);
+    repeatOrWake(
+        "offers",
+        CHECK_INTERVAL,
+        () -> {
+          if (!retired) {
+            PublishedAlarms alarms = context.events().incidents().published();
+            offers.update(
+                outlook.verdicts(),
+                outlook.diskFault(),
+                new Bulletin(alarms, publishedGuests(shown, ports, store)));
+            shown.take(offers.survey(), store);
+          }
+        },
+        offerWanted);
     repeatOrWake("cluster", POLL_INTERVAL, () -> readCluster(scheduler, shown), readWanted);
     repeatOrWake("guests", POLL_INTERVAL, () -> runRound(scheduler), scheduler.wakeSignal());
   }
@@ -289,9 +264,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
 
   private void runRound(GuestScheduler scheduler) {
     scheduler.round();
-    if (config.restarts().isOn()) {
-      updateFitness();
-    }
+    updateFitness();
   }
 
   private void updateFitness() {
@@ -329,7 +302,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
   }
 
   /** Jobs are not kept on the system disk, whose failure may be the reason for a drain. */
-  private Ports.Requesting requesting(Optional<GuestStore> store, ThisMachine machine, Path state)
+  private Ports.Requesting requesting(GuestStore store, ThisMachine machine, Path state)
       throws IOException {
     // A daemon that runs beside the host's own daemon must leave that daemon's jobs alone.
     Path directory =
@@ -337,10 +310,9 @@ public final class FailoverService extends Service implements LeaseListener, Gue
             ? LibvirtMoves.usualDirectory()
             : context.environment().runDirectory().resolve("leasehold.requests");
     makePrivate(directory);
-    Records local = LibvirtMoves.recordsIn(directory);
     return new Ports.Requesting(
-        store.map(GuestStore::requests).orElseGet(() -> Requests.local(local)),
-        local,
+        store.requests(),
+        LibvirtMoves.recordsIn(directory),
         new LibvirtMoves(
             config, machine.name(), state, directory, store, context.clock(), context.log()::info));
   }
@@ -348,12 +320,18 @@ public final class FailoverService extends Service implements LeaseListener, Gue
   /** The notes may quote the definitions of guests, so only root may enter their directories. */
   private GuestNotes openNotes(Path state) throws IOException {
     Path own = state.resolve("guests");
-    Path untilBoot = context.environment().runDirectory().resolve("leasehold.guests");
     makePrivate(own);
-    makePrivate(untilBoot);
     return new GuestNotes(
-        RecordDirectory.readableByAll(own.resolve("notes")),
-        RecordDirectory.runtime(untilBoot, 1 << 20));
+        RecordDirectory.readableByAll(own.resolve("notes")), notesUntilBoot(context));
+  }
+
+  /**
+   * Opens the notes that a boot removes. They are kept when a host becomes a member of a cluster.
+   */
+  static Records notesUntilBoot(DaemonContext context) throws IOException {
+    Path directory = context.environment().runDirectory().resolve("leasehold.guests");
+    makePrivate(directory);
+    return RecordDirectory.runtime(directory, 1 << 20);
   }
 
   private static void makePrivate(Path directory) throws IOException {
@@ -361,7 +339,8 @@ public final class FailoverService extends Service implements LeaseListener, Gue
         Files.createDirectories(directory), PosixFilePermissions.fromString("rwx------"));
   }
 
-  private static Duration autostartDelay() {
+  /** Returns libvirt's {@code auto_start_delay}. */
+  static Duration autostartDelay() {
     try {
       return Duration.ofMillis(
           ConfFile.readOrEmpty(ConfigFiles.LIBVIRT.resolve("qemu.conf"))
@@ -444,10 +423,8 @@ public final class FailoverService extends Service implements LeaseListener, Gue
             } catch (IOException | RuntimeException e) {
               fault(name, config.diskLeaseDir() + ": " + Reason.of(e));
             }
-            boolean isBusy =
-                config.restarts().isOn()
-                    || controllers.filter(it -> it.scheduler().isAnyWaiting()).isPresent();
-            if (hurry.await(seen, context.untilNextTick(isBusy ? period : IDLE_INTERVAL))) {
+
+            if (hurry.await(seen, context.untilNextTick(period))) {
               context.tasks().sleep(MIN_PAUSE);
             }
           }
@@ -576,8 +553,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
     if (problem.kind() == ProblemKind.HOST_SILENT || problem.kind() == ProblemKind.FENCE_FAILED) {
       return report.offline().stream().anyMatch(it -> it.name().equals(problem.subject()));
     }
-    return config.restarts().isOn()
-        && problem.kind().isOfCluster()
+    return problem.kind().isOfCluster()
         && overview.map(it -> it.mayPersist(problem, report)).orElse(true);
   }
 

@@ -44,8 +44,8 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.BiPredicate;
 
 /**
- * The daemon's connection to libvirt. It runs the {@link GuestWatch}, with or without HA, reports
- * the guests that are halted or cannot use a disk, and repairs their checkpoints. Thread-safe.
+ * The daemon's connection to libvirt. It runs the {@link GuestWatch}, reports the guests that are
+ * halted or cannot use a disk, and repairs their checkpoints. Thread-safe.
  */
 public final class GuestWatchService extends Service implements LeaseListener {
   /** The least pause between two rounds, because a hostile QEMU can send events at any rate. */
@@ -69,7 +69,7 @@ public final class GuestWatchService extends Service implements LeaseListener {
   private final BiPredicate<UUID, String> failsOver;
   private final Libvirt libvirt;
   private final GuestWatch watch;
-  private final boolean hasFailover;
+  private final DiskRemedy withoutFailover;
   private final ImageAlarms images;
   private final CheckpointRepair checkpoints;
 
@@ -90,9 +90,13 @@ public final class GuestWatchService extends Service implements LeaseListener {
    * Creates the service of a daemon that serves libvirt.
    *
    * @param failsOver whether failover takes care of the guest with a UUID and a name
+   * @param withoutFailover the remedy for any other guest
    */
   GuestWatchService(
-      DaemonContext context, LeaseholdConfig config, BiPredicate<UUID, String> failsOver) {
+      DaemonContext context,
+      LeaseholdConfig config,
+      BiPredicate<UUID, String> failsOver,
+      DiskRemedy withoutFailover) {
     super(context, "events of libvirt");
     this.hostName = config.hostName().orElseGet(HostName::current);
     this.failsOver = failsOver;
@@ -101,7 +105,7 @@ public final class GuestWatchService extends Service implements LeaseListener {
         Virsh.ofThisHost(
             config.libvirtUri(), context.environment().runDirectory().resolve("leasehold.libvirt"));
     this.watch = new GuestWatch(libvirt, new ThisHost());
-    this.hasFailover = config.restarts().isOn();
+    this.withoutFailover = withoutFailover;
     this.images = new ImageAlarms(ConfigFiles.RUNNING_GUESTS, new ImageHost(), this::startProbe);
     this.checkpoints = new CheckpointRepair(libvirt, Checkpoint::directoryOf, context.log()::info);
   }
@@ -243,10 +247,8 @@ public final class GuestWatchService extends Service implements LeaseListener {
 
     @Override
     public DiskRemedy remedyFor(Domain guest) {
-      if (!hasFailover) {
-        return DiskRemedy.BY_HAND;
-      }
-      return failsOver.test(guest.uuid(), guest.name()) ? DiskRemedy.FAILOVER : DiskRemedy.START;
+
+      return failsOver.test(guest.uuid(), guest.name()) ? DiskRemedy.FAILOVER : withoutFailover;
     }
   }
 

@@ -87,7 +87,7 @@ final class UnrecordedGuests {
   /**
    * Returns the guests of this host that no record describes.
    *
-   * @param records empty if the host has HA and has yet to read the records
+   * @param records empty if this host has yet to read the records
    */
   List<Listed> own(Optional<List<GuestRecord>> records, Instant now) {
     RecordIndex index = new RecordIndex(records.orElse(List.of()));
@@ -151,15 +151,13 @@ final class UnrecordedGuests {
    * Returns the rows of all guests, with one row for a guest that several hosts list.
    *
    * @param recorded the rows of the guests that have records
-   * @param hasHa whether this host has HA, and so knows the guests of the other hosts
    */
-  static Rows allRows(
-      List<Guest> recorded, List<GuestRecord> records, List<HostList> hosts, boolean hasHa) {
+  static Rows allRows(List<Guest> recorded, List<GuestRecord> records, List<HostList> hosts) {
     Set<String> names = new HashSet<>();
     Set<String> guests = new HashSet<>();
     List<Guest> rows = new ArrayList<>();
     List<Problem> problems = new ArrayList<>();
-    for (Candidate next : candidates(new RecordIndex(records), hosts, hasHa)) {
+    for (Candidate next : candidates(new RecordIndex(records), hosts)) {
       Listed guest = next.guest();
       boolean isNewName = names.add(guest.name());
       if (guests.add(guest.uuid() + guest.name())
@@ -181,8 +179,7 @@ final class UnrecordedGuests {
   }
 
   /** Of several hosts that list a guest, the one on which it has started last comes first. */
-  private static List<Candidate> candidates(
-      RecordIndex index, List<HostList> hosts, boolean hasHa) {
+  private static List<Candidate> candidates(RecordIndex index, List<HostList> hosts) {
     List<Candidate> all = new ArrayList<>();
     for (HostList host : hosts) {
       int leftOut = host.list().leftOut();
@@ -190,7 +187,7 @@ final class UnrecordedGuests {
         // A libguestfs appliance is temporary, so it is not reported as down when its host fails.
         boolean isGone = host.hasFailed() && Domain.isApplianceName(guest.name());
         if (!index.describes(guest) && !isGone) {
-          Guest row = row(guest, host, hasHa);
+          Guest row = row(guest, host);
           String more = "; only its host lists " + leftOut + " further guests";
           all.add(new Candidate(guest, host, leftOut > 0 ? row.because(row.cause() + more) : row));
           leftOut = 0;
@@ -205,8 +202,8 @@ final class UnrecordedGuests {
     return all;
   }
 
-  private static Guest row(Listed guest, HostList host, boolean hasHa) {
-    Guest.State state = stateOf(guest, host, hasHa);
+  private static Guest row(Listed guest, HostList host) {
+    Guest.State state = stateOf(guest, host);
     boolean runs =
         guest.hasProcess() && state != Guest.State.UNKNOWN && state != Guest.State.FAILED;
     return new Guest(
@@ -217,18 +214,18 @@ final class UnrecordedGuests {
         guest.protection() != Protection.MISSING,
         Guest.Ha.OFF,
         Optional.empty(),
-        causeOf(guest, host, hasHa),
+        causeOf(guest, host),
         Optional.empty(),
         guest.localDisk(),
         Optional.of(guest.memoryMib()).filter(it -> it > 0),
         Optional.of(guest.since()).filter(_ -> runs));
   }
 
-  private static Guest.State stateOf(Listed guest, HostList host, boolean hasHa) {
+  private static Guest.State stateOf(Listed guest, HostList host) {
     if (!guest.hasProcess()) {
       return guest.activity() == Activity.LOST ? Guest.State.FAILED : Guest.State.STOPPED;
     }
-    if (!hasHa || (host.isOwn() && guest.protection() != Protection.NOT_NEEDED)) {
+    if (host.isOwn() && guest.protection() != Protection.NOT_NEEDED) {
       return Guest.State.ACTIVE;
     }
     return switch (host.liveness().orElse(Liveness.UNRESPONSIVE)) {
@@ -240,7 +237,7 @@ final class UnrecordedGuests {
     };
   }
 
-  private static String causeOf(Listed guest, HostList host, boolean hasHa) {
+  private static String causeOf(Listed guest, HostList host) {
     if (guest.activity() == Activity.LOST) {
       return "it ran before its host was restarted, and is shut off now; run on %s: virsh start %s"
           .formatted(host.host(), ShellWord.of(guest.name()));
@@ -248,11 +245,9 @@ final class UnrecordedGuests {
     String obstacle = "it cannot fail over, because " + obstacleOf(guest);
     boolean needsLeases = guest.protection() != Protection.NOT_NEEDED;
     if (!guest.hasProcess()) {
-      return needsLeases ? "it has no record, and may run on a host without HA" : obstacle;
+      return needsLeases ? "it has no record, and may run outside the cluster" : obstacle;
     }
-    if (!hasHa) {
-      return needsLeases ? "" : obstacle;
-    }
+
     return switch (host.liveness().orElse(Liveness.LEFT)) {
       case ALIVE, UNKNOWN, LATE -> obstacle;
       case UNRESPONSIVE, DEAD ->

@@ -54,7 +54,7 @@ class UnrecordedGuestsTest {
   }
 
   private static Rows rows(HostList... hosts) {
-    return UnrecordedGuests.allRows(List.of(), List.of(), List.of(hosts), true);
+    return UnrecordedGuests.allRows(List.of(), List.of(), List.of(hosts));
   }
 
   private static Listed stopped(Listed guest) {

@@ -2,11 +2,14 @@
 package dev.leasehold.ha.control;
 
 import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.libvirt.leases.Guest;
 import java.time.Instant;
 import java.util.Optional;
+import java.util.UUID;
 
 /**
  * The part of {@link GuestMachine} that decides about a guest with autostart, once after each boot.
@@ -30,14 +33,28 @@ final class AutostartRules {
     LATER
   }
 
+  /** Refuses the process of libvirt's own autostart, if the guest needs leases. */
+  static void refuseLibvirtsStart(Guest guest, GuestNote note) throws LeaseFailure {
+    if (note.autostart().filter(GuestNote.Autostart::needsLeases).isPresent()) {
+      throw LeaseFailure.unavailable(
+          "the autostart of guest %s is left to Leasehold, which first waits for the lease store; see \"leasehold status\""
+              .formatted(guest.name()));
+    }
+  }
+
+  /** Returns the event for an autostart that is given up. */
+  static GuestEvent skipped(UUID guest, GuestNote.Autostart due, String cause) {
+    String message =
+        "guest %s has autostart enabled, but was not started here: %s".formatted(due.name(), cause);
+    return GuestEvent.of(GuestEvent.Kind.AUTOSTART_SKIPPED, guest, due.name(), message);
+  }
+
   /** Says whether a guest starts at this boot. Its {@link GuestNote#autostart} must be present. */
   static BootDecision evaluate(GuestView view) {
     if (!view.note().autostart().orElseThrow().needsLeases()) {
       return BootDecision.STARTS;
     }
-    if (!view.host().settings().restarts().isOn()) {
-      return view.host().member().isPresent() ? BootDecision.STARTS : BootDecision.LATER;
-    }
+
     Optional<Examination> found =
         view.examinationOf(view.record())
             .filter(it -> !it.isStale(view.host()) && it.fault().isEmpty());

@@ -83,8 +83,7 @@ final class ClusterReader {
   }
 
   private boolean isOnlySlow(ClusterSnapshot old) {
-    return ports.records().isPresent()
-        && !ports.cluster().isUnavailable()
+    return !ports.cluster().isUnavailable()
         && ports.cluster().member().equals(Optional.of(old.hosts().me()))
         && ports.cluster().liveMembers().stream()
             .map(it -> old.hosts().all().getOrDefault(it, Liveness.LEFT))
@@ -166,7 +165,7 @@ final class ClusterReader {
 
   private List<String> keys() {
     try {
-      return ports.records().isPresent() ? ports.store().keyIds() : List.of();
+      return ports.store().keyIds();
     } catch (ClusterKeyException e) {
       return List.of(); // The host's offer cannot be written either, which reports the fault.
     }

@@ -332,7 +332,7 @@ final class GuestController {
     images = "";
     boolean hasNoRecord =
         record().isEmpty() && cluster.snapshot().filter(it -> !it.keys().isEmpty()).isPresent();
-    if (ports.records().isEmpty() || hasNoRecord || note().isCopy(guest.pid())) {
+    if (hasNoRecord || note().isCopy(guest.pid())) {
       ledger.change(it -> it.withCopy(Optional.empty()));
       return;
     }
@@ -362,11 +362,6 @@ final class GuestController {
       return GuestNote.Cause.ON_PURPOSE; // The other hosts may not have learned of the suspension.
     }
     return GuestNote.Cause.LEASES_LOST;
-  }
-
-  /** Notes that libvirt's autostart is going to ask for the guest. */
-  void expectAutostart(GuestNote.Autostart due) {
-    ledger.change(it -> it.withAutostart(Optional.of(due)));
   }
 
   /**
@@ -521,10 +516,9 @@ final class GuestController {
   }
 
   private boolean hasRecordToKeep() {
-    return ports.records().isPresent()
-        && (observed.process().isPresent()
-            || record().filter(stops::isConcernedWith).isPresent()
-            || unrun.isConcernedWith(record()));
+    return observed.process().isPresent()
+        || record().filter(stops::isConcernedWith).isPresent()
+        || unrun.isConcernedWith(record());
   }
 
   /** Returns the inputs of the guest's record; empty if this host has no record to keep. */
@@ -872,9 +866,7 @@ final class GuestController {
   }
 
   private void reportNotAutostarted(GuestNote.Autostart due, String cause) {
-    String message =
-        "guest %s has autostart enabled, but was not started here: %s".formatted(due.name(), cause);
-    GuestEvent event = GuestEvent.of(GuestEvent.Kind.AUTOSTART_SKIPPED, uuid, due.name(), message);
+    GuestEvent event = AutostartRules.skipped(uuid, due, cause);
     Optional<String> elsewhere =
         record()
             .filter(it -> !it.isForgotten() && it.run().end() == End.NONE && !ports.ranHere(it))

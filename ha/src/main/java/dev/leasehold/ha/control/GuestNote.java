@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.RunId;
@@ -102,7 +103,12 @@ public record GuestNote(
    *     even if the start fails
    * @param needsLeases whether the guest has a disk with a lease
    */
-  public record Autostart(String name, boolean isOnce, boolean needsLeases) {}
+  public record Autostart(String name, boolean isOnce, boolean needsLeases) {
+    /** Whether the guest's present definition still calls for this start. */
+    boolean appliesTo(Definition.Local defined) {
+      return isOnce || defined.hasAutostart();
+    }
+  }
 
   /** Returns the end of a process; empty if it runs, or if its end was not noted. */
   Optional<Ending> endingOf(RunId run) {

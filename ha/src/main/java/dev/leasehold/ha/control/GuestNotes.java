@@ -36,6 +36,38 @@ public record GuestNotes(Records lasting, Records untilBoot) {
   private static final String AUTOSTARTS_LISTED = "autostarts-listed";
 
   /**
+   * Reads all notes. The first daemon after a boot also notes the guests that have autostart
+   * enabled.
+   *
+   * @param warn is told of each note that is damaged or cannot be written
+   */
+  Map<UUID, GuestNote> readAll(LocalDefinitions definitions, Consumer<String> warn)
+      throws IOException {
+    Map<UUID, GuestNote> notes = readAll(warn);
+    if (untilBoot.read(AUTOSTARTS_LISTED).isPresent()) {
+      return notes;
+    }
+    Map<UUID, GuestNote> stored = Map.copyOf(notes);
+    definitions
+        .autostarts()
+        .forEach(
+            (guest, due) ->
+                notes.put(
+                    guest,
+                    stored.getOrDefault(guest, GuestNote.NONE).withAutostart(Optional.of(due))));
+    try {
+      for (Map.Entry<UUID, GuestNote> note : notes.entrySet()) {
+        write(note.getKey(), stored.getOrDefault(note.getKey(), GuestNote.NONE), note.getValue());
+      }
+      untilBoot.replace(AUTOSTARTS_LISTED, new byte[0]);
+    } catch (IOException e) {
+      // Only the next daemon needs these notes, and a full /run must not end the failover.
+      warn.accept("the autostarts of this boot cannot be noted: " + Reason.of(e));
+    }
+    return notes;
+  }
+
+  /**
    * Reads all notes.
    *
    * @param warn is told of each note that is damaged, and so counts as missing
@@ -76,15 +108,6 @@ public record GuestNotes(Records lasting, Records untilBoot) {
     } else {
       records.replace(guest.toString(), bytes);
     }
-  }
-
-  /** Whether a daemon has called {@link #noteAutostartsListed} since the boot. */
-  boolean areAutostartsListed() throws IOException {
-    return untilBoot.read(AUTOSTARTS_LISTED).isPresent();
-  }
-
-  void noteAutostartsListed() throws IOException {
-    untilBoot.replace(AUTOSTARTS_LISTED, new byte[0]);
   }
 
   private static Fields lasting(GuestNote note) {

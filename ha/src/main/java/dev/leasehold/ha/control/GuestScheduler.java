@@ -151,22 +151,11 @@ public final class GuestScheduler {
     this.queue = new StartQueue(ports, controllers.values());
     ports
         .notes()
-        .readAll(ports::warn)
+        .readAll(ports.definitions(), ports::warn)
         .forEach((guest, note) -> controllers.put(guest, new GuestController(guest, note, shared)));
     this.desk =
         new RequestDesk(ports, cluster, this::askedController, this::processes, () -> isRetired);
     desk.restore();
-    if (!ports.notes().areAutostartsListed()) {
-      ports
-          .definitions()
-          .autostarts()
-          .forEach((guest, due) -> controllerOf(guest).expectAutostart(due));
-      try {
-        ports.notes().noteAutostartsListed();
-      } catch (IOException e) {
-        // Only the next daemon needs the note, and a full /run must not end the failover.
-      }
-    }
   }
 
   private GuestController controllerOf(UUID guest) {
@@ -206,25 +195,17 @@ public final class GuestScheduler {
    * Blocks on storage.
    */
   public void readCluster() throws IOException {
-    boolean isUrgent = isAnyWaiting();
+    boolean isUrgent = isAnyWaiting || desk.isBusy();
     if (isReadWanted) {
       isReadWanted = false;
       isUrgent = true;
     }
-    boolean hasHa = ports.records().isPresent();
-    if (!hasHa) {
-      serveRequests(true);
-    }
-    boolean hasRead = (hasHa || isAnyWaiting) && cluster.read(isUrgent);
-    if (hasRead) {
+    if (cluster.read(isUrgent)) {
       wakeSignal.raise();
-    }
-    if (hasHa && hasRead) {
       listDefinitions();
       hasUnservedRead.set(true);
     }
-    if (hasHa
-        && cluster.last().filter(it -> !it.keys().isEmpty()).isPresent()
+    if (cluster.last().filter(it -> !it.keys().isEmpty()).isPresent()
         && isServing.compareAndSet(false, true)) {
       ports.actions().execute(this::serveAndTidy);
     }
@@ -301,7 +282,7 @@ public final class GuestScheduler {
     cluster.last().ifPresent(this::apply);
     Optional<ClusterSnapshot> snapshot = cluster.snapshot();
     GuestView.Host host = host();
-    long definitions = ports.records().isPresent() ? ports.definitions().version() : 0;
+    long definitions = ports.definitions().version();
     markAllDirtyOnChange(host, snapshot, definitions);
     List<GuestController> due = new ArrayList<>();
     for (GuestController guest : controllers.values()) {
@@ -350,8 +331,7 @@ public final class GuestScheduler {
         haveLeasesChanged
             || now - processesChangedAt < SETTLE_TIME.toNanos()
             || losses.stream().anyMatch(it -> !it.isOver());
-    if (mayHaveChanged
-        || (ports.records().isPresent() && now - leasesListedAt >= LIST_LEASES.toNanos())) {
+    if (mayHaveChanged || now - leasesListedAt >= LIST_LEASES.toNanos()) {
       haveLeasesChanged = false;
       leasesListedAt = now;
       Map<Integer, List<RecordedLease>> held = RecordedLeases.byPid(ports.cluster().ownLeases());
@@ -536,7 +516,7 @@ public final class GuestScheduler {
 
   /** Returns the guests that have a record, with their states. */
   public List<Status> status() {
-    Optional<ClusterSnapshot> snapshot = cluster.last().filter(_ -> ports.records().isPresent());
+    Optional<ClusterSnapshot> snapshot = cluster.last();
     List<Status> all = new ArrayList<>();
     for (GuestController guest : controllers.values()) {
       Optional<GuestController.Shown> shown = guest.shown();
@@ -562,7 +542,7 @@ public final class GuestScheduler {
   public boolean failsOver(UUID guest, String name) {
     Optional<Boolean> recorded =
         Optional.ofNullable(controllers.get(guest)).flatMap(GuestController::wasWanted);
-    return ports.records().isPresent() && recorded.orElseGet(() -> hasHa(guest, name));
+    return recorded.orElseGet(() -> hasHa(guest, name));
   }
 
   private boolean hasHa(UUID guest, String name) {
@@ -606,10 +586,5 @@ public final class GuestScheduler {
   /** Whether a request is being carried out. */
   public boolean hasJobs() {
     return desk.isBusy();
-  }
-
-  /** Whether a guest waits for a start or a request is under way, so that no round may pause. */
-  public boolean isAnyWaiting() {
-    return isAnyWaiting || desk.isBusy();
   }
 }

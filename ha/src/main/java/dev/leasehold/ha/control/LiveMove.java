@@ -168,7 +168,7 @@ final class LiveMove extends MoveAttempt {
     }
     // libvirt migrates no guest whose snapshots it knows, so the record carries their list.
     if (offerOf(move, host).isEmpty()) {
-      throw new IOException("host " + host + " cannot take the list of its snapshots");
+      throw new IOException("host " + host + " has gone offline");
     }
     String parking = newId().toString();
     move.controller()

@@ -129,7 +129,7 @@ abstract sealed class MoveAttempt permits ColdMove, LiveMove {
     return Code.DIED_ON_ARRIVAL.of(name, host);
   }
 
-  /** Returns a host's offer to take guests; empty unless that host is alive and has HA. */
+  /** Returns a host's offer to take guests; empty unless that host is alive. */
   static Optional<GuestStore.Offer> offerOf(Move move, String host) {
     return move.job.desk().cluster().last().flatMap(it -> it.liveFacts().liveOfferOf(host));
   }

@@ -13,7 +13,6 @@ import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -30,10 +29,6 @@ import java.util.stream.Stream;
 record MovePlanner(Operation operation) {
   /** How long a guest waits until the other hosts have checked it. */
   private static final Duration PENDING = Duration.ofSeconds(15);
-
-  /** The facts of a cluster without HA, which has no records, offers or policies. */
-  private static final FailoverFacts NO_FACTS =
-      new FailoverFacts(List.of(), List.of(), Map.of(), _ -> false, _ -> 0, Instant.EPOCH);
 
   /**
    * Returns the processes that the request is about. They come in the order of a failover, so that
@@ -79,18 +74,15 @@ record MovePlanner(Operation operation) {
       throws IOException {
     long since = operation.ports.nanos();
     while (true) {
-      Optional<ClusterSnapshot> snapshot = operation.freshSnapshot();
-      FailoverFacts facts = snapshot.map(ClusterSnapshot::liveFacts).orElse(NO_FACTS);
+      ClusterSnapshot snapshot = operation.freshSnapshot();
+      FailoverFacts facts = snapshot.liveFacts();
       MovePlan plan = new MovePlan(choices(facts, target, failed), facts, promisedMemory());
       List<MovePlan.Step> steps = new ArrayList<>();
       for (GuestProcess guest : guests) {
         steps.add(stepOf(guest, plan, failure));
       }
       // After a stall, the other hosts look overdue until this host has read their renewals.
-      boolean isAnyOverdue =
-          snapshot.stream()
-              .flatMap(it -> it.hosts().all().values().stream())
-              .anyMatch(Liveness::isOverdue);
+      boolean isAnyOverdue = snapshot.hosts().all().values().stream().anyMatch(Liveness::isOverdue);
       boolean isPending =
           steps.stream()
               .anyMatch(

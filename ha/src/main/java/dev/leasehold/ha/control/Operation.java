@@ -171,11 +171,8 @@ abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Remedy
     }
   }
 
-  /** Waits until the cluster was read anew, and returns it; empty in a cluster without HA. */
-  final Optional<ClusterSnapshot> freshSnapshot() throws IOException {
-    if (ports.records().isEmpty()) {
-      return Optional.empty();
-    }
+  /** Waits until the cluster was read anew, and returns it. */
+  final ClusterSnapshot freshSnapshot() throws IOException {
     long since = ports.nanos();
     ClusterReader cluster = job.desk().cluster();
     if (!await(
@@ -184,16 +181,16 @@ abstract sealed class Operation permits Drain, DryRun, Move, Preparation, Remedy
         () -> cluster.last().filter(it -> it.readAt() - since >= 0).isPresent())) {
       throw new IOException("the lease store cannot be read");
     }
-    return cluster.last();
+    return cluster.last().orElseThrow();
   }
 
   final GuestController controller() {
     return job.desk().controllerOf(uuid);
   }
 
-  /** Reads the guest's record from the storage; empty also in a cluster without HA. */
+  /** Reads the guest's record from the storage. */
   final Optional<GuestRecord> readRecord() throws IOException {
-    return ports.records().isPresent() ? controller().ledger().read() : Optional.empty();
+    return controller().ledger().read();
   }
 
   final GuestMoves moves() {

@@ -68,8 +68,7 @@ final class OverrideCheck {
       GuestRecord record =
           operation.readRecord().orElseThrow(() -> new IOException("the guest has no record"));
       Optional<String> refusal =
-          new OverrideCheck(operation.ports, record, operation.freshSnapshot().orElseThrow())
-              .evaluate();
+          new OverrideCheck(operation.ports, record, operation.freshSnapshot()).evaluate();
       if (refusal.isEmpty() || record.run().end() == End.NONE || operation.isOver(since, RELEASE)) {
         return refusal;
       }

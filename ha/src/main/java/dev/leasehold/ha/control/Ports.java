@@ -26,8 +26,7 @@ import java.util.concurrent.Executor;
  * each fill this in.
  *
  * @param actions runs each action on a task of its own, which may hang in the kernel
- * @param records empty on a host without HA, which only restarts its guests after an outage
- * @param requests empty if this host takes no requests
+ * @param requests empty in the demo, which takes no requests
  */
 public record Ports(
     Settings settings,
@@ -35,7 +34,7 @@ public record Ports(
     Tasks tasks,
     Executor actions,
     StoreWatch cluster,
-    Optional<GuestRecords> records,
+    GuestRecords store,
     GuestNotes notes,
     LocalProcesses processes,
     LocalDefinitions definitions,
@@ -170,11 +169,6 @@ public record Ports(
   /** Whether the recorded run of a guest was on this machine. */
   boolean ranHere(GuestRecord guest) {
     return guest.run().machine().equals(machine());
-  }
-
-  /** Returns the records of a host with HA. */
-  GuestRecords store() {
-    return records.orElseThrow();
   }
 
   Requesting requesting() {

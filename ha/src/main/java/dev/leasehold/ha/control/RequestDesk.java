@@ -143,12 +143,9 @@ final class RequestDesk {
     return jobs.stream().flatMap(Job::lostOn).distinct().toList();
   }
 
-  /** Says whether this host is marked as drained; empty without HA, or if that is not known. */
+  /** Says whether this host is marked as drained; empty if that is not known. */
   Optional<Boolean> isDrained() {
-    return cluster
-        .last()
-        .filter(_ -> ports.records().isPresent())
-        .map(it -> it.facts().policyOf(ports.machine()).drained());
+    return cluster.last().map(it -> it.facts().policyOf(ports.machine()).drained());
   }
 
   /** Whether an operation is under way, and so needs fresh snapshots of the cluster. */
@@ -219,8 +216,7 @@ final class RequestDesk {
     Optional<Member> me = ports.cluster().member();
     for (Job job : restored) {
       // A host that has joined anew may have had no daemon for days, and nobody expects the job.
-      Optional<Member> asked = job.request().addressee().member();
-      if (asked.isPresent() && me.isPresent() && !asked.equals(me)) {
+      if (me.isPresent() && !me.get().equals(job.request().addressee().member())) {
         job.cancel();
       }
       job.unfinished().toList().forEach(job::run);

@@ -48,8 +48,7 @@ final class Start extends Operation {
       proceed("");
       ports.tasks().sleep(POLL);
     }
-    ClusterSnapshot snapshot =
-        freshSnapshot().orElseThrow(() -> new IOException("this host has no HA"));
+    ClusterSnapshot snapshot = freshSnapshot();
     GuestRecord record =
         readRecord()
             .filter(GuestRecord::isListed)
@@ -72,7 +71,7 @@ final class Start extends Operation {
       return Optional.of(
           obstacle.isPresent()
               ? refused(kept.record(), obstacle.get())
-              : carryOut(kept, freshSnapshot().orElseThrow()));
+              : carryOut(kept, freshSnapshot()));
     }
   }
 

@@ -75,24 +75,12 @@ public final class StartGate {
   public void admit(Guest guest) throws LeaseFailure {
     controller.leftover().admit(guest);
     controller.catchUpBefore(guest);
-    if (ledger.note().autostart().filter(GuestNote.Autostart::needsLeases).isPresent()
-        && !ports.starts().hasLibvirtAnswered()) {
-      throw LeaseFailure.unavailable(
-          "the autostart of guest %s is left to Leasehold, which first waits for the lease store; see \"leasehold status\""
-              .formatted(guest.name()));
-    }
-    if (ports.starts().hasLibvirtAnswered() && controller.inProgress() != Action.AUTOSTART) {
+    if (!ports.starts().hasLibvirtAnswered()) {
+      AutostartRules.refuseLibvirtsStart(guest, ledger.note());
+    } else if (controller.inProgress() != Action.AUTOSTART) {
       // A person or a failover has taken charge of the guest.
       ledger.change(it -> it.withAutostart(Optional.empty()));
     }
-  }
-
-  /**
-   * Whether the files of a new process are checked. A host that keeps records checks each process.
-   * Any other host is a lock manager only, and checks just the starts that it makes by itself.
-   */
-  private boolean checksFiles() {
-    return ports.settings().restarts().isOn() || isUnattended();
   }
 
   /** Whether no person has asked for this start. */
@@ -139,7 +127,7 @@ public final class StartGate {
               true);
       ports.store().announceArrival(guest.uuid(), arrival);
     } catch (ClusterKeyException e) {
-      // This host keeps no records, and its status says so.
+      // This host lacks the key, and its status says so.
     } catch (IOException e) {
       if (ledger.record().filter(GuestRecord::wantsFailover).isPresent()) {
         throw LeaseFailure.unavailable(
@@ -154,12 +142,13 @@ public final class StartGate {
    * file invalid XML, by the name of a backing file. Does not block.
    */
   public void startsUnchecked(Guest guest) throws LeaseFailure {
-    if (checksFiles()) {
-      throw noted(
-          LeaseFailure.unavailable(
-              "libvirt's status file of guest %s cannot be read, so its images cannot be checked%s"
-                  .formatted(guest.name(), GuestStarts.BEWARE_OF_HEADERS)));
-    }
+    throw noted(unreadableStatus(guest));
+  }
+
+  static LeaseFailure unreadableStatus(Guest guest) {
+    return LeaseFailure.unavailable(
+        "libvirt's status file of guest %s cannot be read, so its images cannot be checked%s"
+            .formatted(guest.name(), GuestStarts.BEWARE_OF_HEADERS));
   }
 
   private LeaseFailure noted(LeaseFailure failure) {
@@ -190,10 +179,7 @@ public final class StartGate {
   }
 
   private void checkStart(Guest guest, GuestProcess process) throws LeaseFailure {
-    if (!ports.settings().restarts().isOn()) {
-      List<PathLinks> _ = checkFiles(guest, process, Optional.empty());
-      return;
-    }
+
     Optional<GuestRecord> last;
     boolean isCopy;
     try {
@@ -224,7 +210,7 @@ public final class StartGate {
   public void continues(Guest guest, GuestProcess process) throws LeaseFailure {
     Optional<GuestRecord> last = ledger.record();
     // A revert keeps the leases of its guest, so it need not wait for a store that is away.
-    if (ports.settings().restarts().isOn() && !ports.cluster().isUnavailable()) {
+    if (!ports.cluster().isUnavailable()) {
       try {
         last = ledger.read();
       } catch (IOException e) {
@@ -236,7 +222,7 @@ public final class StartGate {
       // Like a boot, a revert uses this host's firmware files at once, even if it stays paused.
       runs.markStartChecked(guest.pid(), links);
     }
-    if (ports.settings().restarts().isOn() && process.copiesStorage()) {
+    if (process.copiesStorage()) {
       owners.checkStart(process, last);
     }
   }
@@ -288,17 +274,22 @@ public final class StartGate {
    */
   private List<PathLinks> checkFiles(Guest guest, GuestProcess process, Optional<GuestRecord> last)
       throws LeaseFailure {
-    if (!checksFiles()) {
-      return List.of();
-    }
+
+    refuseForeignFiles(process, earlierRuns(last), withOtherGuests(last, guest));
+    return process.links(ledger.note().restart().or(() -> last));
+  }
+
+  /** See {@link GuestProcess#foreignFile}. */
+  static void refuseForeignFiles(
+      GuestProcess process, List<byte[]> earlierRuns, List<GuestRecord> records)
+      throws LeaseFailure {
     try {
-      refuseFor(process.foreignFile(earlierRuns(last), withOtherGuests(last, guest)));
+      refuseFor(process.foreignFile(earlierRuns, records));
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
           "the backing files of guest %s cannot be checked: %s"
-              .formatted(guest.name(), Reason.of(e)));
+              .formatted(process.guest().name(), Reason.of(e)));
     }
-    return process.links(ledger.note().restart().or(() -> last));
   }
 
   /** Returns the definitions with which the guest is known to have run, as XML. */

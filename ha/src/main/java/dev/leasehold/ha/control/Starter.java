@@ -24,6 +24,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -35,6 +36,8 @@ import java.util.stream.Stream;
 final class Starter {
   /** For this long after a daemon has given up or ended, libvirt may still carry out its start. */
   private static final Duration LATE_START = Duration.ofMinutes(10);
+
+  static final String AT_BOOT = "was started at boot";
 
   private final Ports ports;
   private final GuestLedger ledger;
@@ -364,8 +367,13 @@ final class Starter {
   }
 
   private void reportStarted(String name, String how, List<String> leftOut) {
+    ports.daemon().report(started(ledger.uuid(), name, how, leftOut));
+  }
+
+  /** Returns the event for a start by this host's definition. */
+  static GuestEvent started(UUID guest, String name, String how, List<String> leftOut) {
     String message = joined("guest %s %s".formatted(name, how), leftOut);
-    ports.daemon().report(GuestEvent.of(GuestEvent.Kind.RESTARTED, ledger.uuid(), name, message));
+    return GuestEvent.of(GuestEvent.Kind.RESTARTED, guest, name, message);
   }
 
   private static String joined(String first, List<String> clauses) {
@@ -381,17 +389,14 @@ final class Starter {
    */
   Optional<String> autostart(GuestNote.Autostart due) {
     Optional<Definition.Local> defined =
-        ports
-            .definitions()
-            .find(ledger.uuid(), due.name())
-            .filter(it -> due.isOnce() || it.hasAutostart());
+        ports.definitions().find(ledger.uuid(), due.name()).filter(due::appliesTo);
     try {
       if (defined.isPresent()
           && !ports.processes().hasProcess(ledger.uuid(), defined.get().name())) {
         requireNoNamesake(defined.get().name());
         List<String> leftOut = ports.starts().autostart(ledger.uuid(), defined.get().name());
         if (!leftOut.isEmpty()) {
-          reportStarted(defined.get().name(), "was started at boot", leftOut);
+          reportStarted(defined.get().name(), AT_BOOT, leftOut);
         }
       }
       return Optional.empty();

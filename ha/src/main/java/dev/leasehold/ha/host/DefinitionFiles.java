@@ -84,7 +84,7 @@ public final class DefinitionFiles implements LocalDefinitions {
 
   /**
    * Opens the notes that say which firmware files on this host are leftovers. The host's own daemon
-   * calls this once, if it has HA.
+   * calls this once, in a cluster.
    */
   public void openFirmwareNotes() {
     leftovers.open(GuestFiles.VARIABLES, Domain.TPM_STATES);

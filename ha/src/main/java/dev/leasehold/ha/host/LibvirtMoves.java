@@ -51,7 +51,7 @@ public final class LibvirtMoves implements GuestMoves {
   private final LeaseholdConfig config;
   private final Path state;
   private final Path directory;
-  private final Optional<GuestStore> store;
+  private final GuestStore store;
   private final Clock clock;
   private final Consumer<String> log;
   private final String hostName;
@@ -68,14 +68,13 @@ public final class LibvirtMoves implements GuestMoves {
    * @param host the name of this host
    * @param state this host's state directory
    * @param directory see {@link #usualDirectory}
-   * @param store empty in a cluster without HA
    */
   public LibvirtMoves(
       LeaseholdConfig config,
       String host,
       Path state,
       Path directory,
-      Optional<GuestStore> store,
+      GuestStore store,
       Clock clock,
       Consumer<String> log) {
     this.config = config;
@@ -89,7 +88,7 @@ public final class LibvirtMoves implements GuestMoves {
     this.returns = new ReturnCheck(here, clock::bootNanos);
   }
 
-  /** Returns root's directory for jobs, and for the requests of a host without HA. */
+  /** Returns root's directory for jobs. */
   public static Path usualDirectory() {
     return LastStart.directory().resolveSibling("requests");
   }
@@ -190,9 +189,7 @@ public final class LibvirtMoves implements GuestMoves {
   @Override
   public void prepareFor(GuestRecord guest) throws IOException {
     Destination.activateVolumes(guest);
-    new OldDefinitions(here, state)
-        .putNamesakeAside(guest, store.orElseThrow(), clock.wallTime())
-        .ifPresent(log);
+    new OldDefinitions(here, state).putNamesakeAside(guest, store, clock.wallTime()).ifPresent(log);
   }
 
   @Override
@@ -399,7 +396,7 @@ public final class LibvirtMoves implements GuestMoves {
   }
 
   private GuestFetcher fetcher() {
-    return new GuestFetcher(config, this::at, here, state, store.orElseThrow());
+    return new GuestFetcher(config, this::at, here, state, store);
   }
 
   @Override

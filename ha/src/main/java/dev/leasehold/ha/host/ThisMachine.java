@@ -52,11 +52,6 @@ public record ThisMachine(String id, String name) {
         UUID.nameUUIDFromBytes(both.getBytes(StandardCharsets.UTF_8)).toString(), name);
   }
 
-  /** Returns this host for a daemon without HA, which writes no record that would need its id. */
-  public static ThisMachine withoutId(LeaseholdConfig config) {
-    return new ThisMachine("local", config.hostName().orElseGet(HostName::current));
-  }
-
   /** Whether this host has ever been given an id, and so may be named in the records of guests. */
   public static boolean hasId(Path state) {
     return Files.exists(state.resolve(DIRECTORY).resolve(RECORD));

@@ -197,8 +197,7 @@ public final class HostRecovery {
     Optional<GuestStore> records = records(machine.state(), cluster);
     if (records.isEmpty()
         && found.isPresent()
-        && GuestStore.hasGuests(store.guestRecords(Claim.Source.NONE))
-        && !config.restarts().optsOut()) {
+        && GuestStore.hasGuests(store.guestRecords(Claim.Source.NONE))) {
       throw LeaseFailure.unavailable(
           "this host lacks the cluster key, which opens the restored records\nRestore %s from your backup, or run: %s"
               .formatted(machine.keyFile(), ClusterKey.FETCH));

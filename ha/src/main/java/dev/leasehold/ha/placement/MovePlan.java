@@ -122,16 +122,12 @@ public final class MovePlan {
   private final FailoverFacts facts;
   private final Placement.Round round;
 
-  /**
-   * The host that the user has named, if it has published no offer. Only the user can name such a
-   * host, because any other name on the storage may be forged.
-   */
+  /** The host that the user has named, if it has published no offer. */
   private final Optional<String> unknownTarget;
 
   /**
    * Prepares the decisions.
    *
-   * @param all has no records and no offers in a cluster without HA
    * @param unpublished for each host name, the MiB of moved guests that no record counts there, and
    *     that the host's offer may not count yet
    */
@@ -176,6 +172,9 @@ public final class MovePlan {
     if (obstacle.isPresent()) {
       return new Stay(failure, obstacle.get(), false);
     }
+    if (unknownTarget.isPresent()) {
+      return new Stay(failure, Code.UNKNOWN_TARGET.of(unknownTarget.get()), true);
+    }
     if (!request.unconnected().isEmpty()
         && round.offers().stream().allMatch(it -> it.machine().equals(request.machine()))) {
       return new Stay(failure, request.connectionFault(), false);
@@ -186,15 +185,9 @@ public final class MovePlan {
                 () ->
                     Optional.of(Code.RESTART_REQUESTED.of()).filter(_ -> request.way() == Way.COLD))
             .or(mobility::obstacleToMigration);
-    if (record.isEmpty() || unknownTarget.isPresent()) {
-      cause = cause.or(mobility::obstacleOfSnapshots);
-    }
-    if (unknownTarget.isPresent()) {
-      return toUnknownHost(memory, mobility, record.isPresent(), cause, unknownTarget.get());
-    }
     return record.isPresent()
         ? withRecord(record.get(), mobility, cause)
-        : withoutRecord(guest.name(), memory, mobility, cause);
+        : withoutRecord(guest.name(), memory, mobility, cause.or(mobility::obstacleOfSnapshots));
   }
 
   /**
@@ -307,28 +300,16 @@ public final class MovePlan {
       MoveCause noTarget = takers.isEmpty() ? NO_HOST : Code.NO_ROOM.of(String.valueOf(memory));
       return new Stay(noMigration, request.withLoss(noTarget, name), false);
     }
-    Step step = unchecked(memory, mobility, noMigration, best.get().host());
-    if (!(step instanceof Stay)) {
-      round.reserve(best.get().machine(), memory);
+    if (noMigration.isPresent()) {
+      return new Stay(noMigration, Code.NO_RECORD.of(), false);
     }
+    String host = best.get().host();
+    Optional<String> medium =
+        mobility.localMedium().filter(_ -> mobility.has(Limit.REQUIRED_MEDIUM));
+    Step step =
+        new Migrate(host, medium.map("if that host has its CD "::concat), overfills(host, memory));
+    round.reserve(best.get().machine(), memory);
     return step;
-  }
-
-  private Step toUnknownHost(
-      long memory, Mobility mobility, boolean hasRecord, Optional<MoveCause> cause, String host) {
-    return hasRecord && cause.isPresent()
-        ? new Stay(cause, Code.TARGET_WITHOUT_HA.of(host), false)
-        : unchecked(memory, mobility, cause, host);
-  }
-
-  private Step unchecked(long memory, Mobility mobility, Optional<MoveCause> cause, String host) {
-    if (cause.isEmpty()) {
-      Optional<String> medium =
-          mobility.localMedium().filter(_ -> mobility.has(Limit.REQUIRED_MEDIUM));
-      return new Migrate(
-          host, medium.map("if that host has its CD "::concat), overfills(host, memory));
-    }
-    return new Stay(cause, Code.NO_RECORD.of(), false);
   }
 
   // ---- the outcomes ----

@@ -37,6 +37,7 @@ public record MoveCause(Code code, List<String> details, Optional<MoveCause> nex
             + " data on that disk; shut the guest down yourself"),
     /** The detail names what binds the guest to its host, as the guest's record lists it. */
     BOUND("it has %s"),
+    UNKNOWN_TARGET("no host of the cluster is called %s; \"leasehold status\" lists the hosts"),
     NO_CONNECTION(
         "the connection to %s fails; mend it, or add --restart to shut the guest down and start it"
             + " on another host"),
@@ -58,7 +59,7 @@ public record MoveCause(Code code, List<String> details, Optional<MoveCause> nex
             + " variables"),
     SNAPSHOTS(
         "libvirt does not migrate a guest that has snapshots, and their list moves only with a"
-            + " record of the guest, to a host with HA"),
+            + " record of the guest"),
     PEER_MEMORY("QEMU does not migrate a guest whose <shmem> device lacks role='master'"),
     MEDIUM_MISSING("host %s lacks a CD that is in its drive"),
     TARGET_DRAINED("host %s is being drained too"),
@@ -79,7 +80,7 @@ public record MoveCause(Code code, List<String> details, Optional<MoveCause> nex
             + " hand"),
     RECORD_OUTDATED("its record does not name its present disks yet"),
     RECORD_UNWRITABLE("its record cannot be written; see \"leasehold status\""),
-    TARGET_WITHOUT_HA("host %s has no HA, so it cannot start the guest from its record"),
+
     /** The detail is the veto, the doubt or the fault of an image that may prevent the start. */
     START_IN_DOUBT("%s"),
     /** The detail is libvirt's error. */

@@ -84,23 +84,18 @@ public record Request(
    * The daemon that may carry a request out.
    *
    * @param member the generation of its host. The daemon's list of the requests that it has taken
-   *     ends with a boot, and so does that generation. Empty for a request that is not in the store
+   *     ends with a boot, and so does that generation
    * @param until when the request expires, by the clock of that host
    */
-  public record Addressee(String machine, Optional<Member> member, Instant until) {
+  public record Addressee(String machine, Member member, Instant until) {
     /** Addresses the daemon that has made an offer. The clock of the sender plays no part. */
     public static Addressee of(GuestStore.Offer offer) {
-      return new Addressee(offer.machine(), Optional.of(offer.member()), offer.at().plus(VALIDITY));
-    }
-
-    /** Addresses the daemon of this host, in a cluster without HA. */
-    public static Addressee local(String machine, Instant now) {
-      return new Addressee(machine, Optional.empty(), now.plus(VALIDITY));
+      return new Addressee(offer.machine(), offer.member(), offer.at().plus(VALIDITY));
     }
 
     /** Whether a daemon of that machine may take the request at this time. */
     public boolean isValid(Optional<Member> me, Instant now) {
-      return now.isBefore(until) && (member.isEmpty() || member.equals(me));
+      return now.isBefore(until) && me.equals(Optional.of(member));
     }
   }
 
@@ -114,7 +109,7 @@ public record Request(
     return new Fields()
         .put("id", id)
         .put("machine", addressee.machine())
-        .putAll("member", addressee.member().map(RecordFormat::text).stream().toList())
+        .put("member", RecordFormat.text(addressee.member()))
         .put("until", addressee.until())
         .put("kind", kind)
         .put("subject", subject)
@@ -128,7 +123,7 @@ public record Request(
         fields.get("id", UUID::fromString),
         new Addressee(
             fields.text("machine"),
-            fields.find("member", RecordFormat::member),
+            fields.get("member", RecordFormat::member),
             fields.get("until", StoredTime::parse)),
         fields.get("kind", Kind::valueOf),
         fields.get("subject", UUID::fromString),

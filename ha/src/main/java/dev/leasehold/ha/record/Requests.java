@@ -4,7 +4,6 @@ package dev.leasehold.ha.record;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
-import dev.leasehold.cluster.state.Records;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -17,10 +16,9 @@ import java.util.UUID;
  * The files through which commands and daemons exchange requests and replies. Each request has a
  * file that is written once, and each daemon has one file with its replies.
  *
- * <p>In a cluster with HA they lie in the lease store, sealed with the cluster key ({@link
- * GuestStore#requests}). Whoever can write to the share can hide or delay a request, but cannot
- * forge one, and the daemon takes none twice. Without HA they lie in a directory of this host that
- * only root can enter. The methods block for as long as their storage does. Thread-safe.
+ * <p>They lie in the lease store, sealed with the cluster key ({@link GuestStore#requests}).
+ * Whoever can write to the share can hide or delay a request, but cannot forge one, and the daemon
+ * takes none twice. The methods block for as long as their storage does. Thread-safe.
  */
 public final class Requests {
   static final String REQUEST = "request-";
@@ -45,32 +43,6 @@ public final class Requests {
 
   Requests(Files files) {
     this.files = files;
-  }
-
-  /** Returns the requests of a host without HA, which lie unsealed among its own records. */
-  public static Requests local(Records directory) {
-    return new Requests(
-        new Files() {
-          @Override
-          public List<String> names(String prefix) throws IOException {
-            return directory.names(prefix);
-          }
-
-          @Override
-          public Optional<byte[]> read(String name) throws IOException {
-            return directory.read(name);
-          }
-
-          @Override
-          public void write(String name, byte[] content) throws IOException {
-            directory.replace(name, content);
-          }
-
-          @Override
-          public void remove(String name) throws IOException {
-            directory.remove(name);
-          }
-        });
   }
 
   /** Writes a request. Its daemon may take it even if this call fails. */

@@ -25,7 +25,7 @@ class FirmwareRulesTest {
     GuestRecord held = WEB.forgotten().with(WEB.firmwareVersion().inDoubt());
     Instant backup = THEN.minus(Duration.ofDays(1));
     String host = WEB.run().host();
-    RestartPolicy ha = new RestartPolicy(RestartPolicy.Scope.ALL, List.of(), 0, false);
+    RestartPolicy ha = new RestartPolicy(RestartPolicy.Scope.ALL, List.of(), 0);
     FirmwareRules rules =
         new FirmwareRules(
             "web",

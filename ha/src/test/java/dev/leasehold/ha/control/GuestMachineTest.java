@@ -49,8 +49,7 @@ class GuestMachineTest {
   private static final Member KVM1_AFTER_BOOT = new Member(1, 2);
   private static final Member KVM1_WITH_NEW_ID = new Member(3, 1);
 
-  private static final RestartPolicy HA =
-      new RestartPolicy(RestartPolicy.Scope.ALL, List.of(), 0, false);
+  private static final RestartPolicy HA = new RestartPolicy(RestartPolicy.Scope.ALL, List.of(), 0);
 
   /** No test lets more seconds pass at once. */
   private static final int LONG = 600;

@@ -48,7 +48,7 @@ class GuestNotesTest {
 
   @Test
   void theNextDaemonReadsEveryPart() throws IOException {
-    SampleNotes.below(host).noteAutostartsListed();
+    Files.createFile(host.resolve("run/autostarts-listed"));
 
     assertThat(SampleNotes.readBelow(host)).isEqualTo(Map.of(WEB, FULL));
   }

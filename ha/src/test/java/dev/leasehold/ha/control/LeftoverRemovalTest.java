@@ -97,7 +97,7 @@ class LeftoverRemovalTest {
                 clock,
                 ConfigFiles.of(ConfFile.empty("l"), ConfFile.empty("q")).config().store(),
                 10),
-            Optional.of(proxy(GuestRecords.class, (_, _, _) -> Optional.of(MOVED))),
+            proxy(GuestRecords.class, (_, _, _) -> Optional.of(MOVED)),
             new GuestNotes(proxy(Records.class, unused), proxy(Records.class, unused)),
             proxy(LocalProcesses.class, (_, _, _) -> false),
             proxy(LocalDefinitions.class, (_, _, _) -> Optional.of(LEFT)),

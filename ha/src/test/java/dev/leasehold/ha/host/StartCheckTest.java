@@ -403,7 +403,7 @@ class StartCheckTest implements Capabilities {
   void theRoomOfAHostDoesNotDependOnItsFreeMemory() throws IOException {
     write("proc/meminfo", "MemTotal: 8388608 kB\nMemAvailable: 5 kB\nHugetlb: 1048576 kB\n");
     RestartPolicy policy =
-        new RestartPolicy(RestartPolicy.Scope.ALL, List.of(), Duration.ZERO, 1024, 150, false);
+        new RestartPolicy(RestartPolicy.Scope.ALL, List.of(), Duration.ZERO, 1024, 150);
     assertThat(MemoryCapacity.of(policy, new HostInventory(root).installedMemory(), 9000))
         .isEqualTo(new MemoryCapacity(9216, 216, List.of()));
   }

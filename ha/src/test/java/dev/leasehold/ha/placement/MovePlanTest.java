@@ -161,14 +161,20 @@ class MovePlanTest {
   }
 
   @Test
-  void aGuestWithSnapshotsMigratesOnlyIfARecordCarriesThemAllToAHostWithHa() {
+  void aGuestWithSnapshotsMigratesOnlyIfARecordCarriesThemAll() {
     runs("a", 1, Limit.SNAPSHOTS);
     runs("b", 1, Limit.SNAPSHOTS, Limit.UNPORTABLE_SNAPSHOTS);
     runsWithoutRecord("c", 1, Limit.SNAPSHOTS);
     runs("plain", 1);
     assertThat(plan(Way.LIVE)).containsExactly("kvm2", "stays", "stays", "kvm2");
+  }
+
+  @Test
+  void noGuestMovesToAHostOutsideTheCluster() {
+    runs("a", 1);
+    runsWithoutRecord("b", 1);
     target = Optional.of("stranger");
-    assertThat(plan(Way.LIVE_OR_COLD)).containsExactly("stays", "stays", "stays", "stranger");
+    assertThat(plan(Way.LIVE_OR_COLD)).containsExactly("waits", "waits");
   }
 
   @Test
@@ -203,8 +209,8 @@ class MovePlanTest {
             "a", 1, new Mobility(Set.of(), List.of("/a"), Optional.empty(), "the local disk /a")));
     runsWithoutRecord("b", 1);
     assertThat(plan(Way.LIVE_OR_COLD)).containsExactly("stays", "kvm2");
-    target = Optional.of("kvm9");
-    assertThat(plan(Way.LIVE)).containsExactly("stays", "kvm9");
+    target = Optional.of("kvm2");
+    assertThat(plan(Way.LIVE)).containsExactly("stays", "kvm2");
   }
 
   @Test

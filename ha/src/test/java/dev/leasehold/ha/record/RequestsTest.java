@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.ha.record.RequestOutcome.Code;
 import dev.leasehold.lease.Member;
 import java.io.IOException;
@@ -35,7 +36,7 @@ class RequestsTest {
   private static Request request(String machine) {
     return new Request(
         SampleRecords.uuid(machine),
-        new Request.Addressee(machine, Optional.of(SampleRecords.KVM1), UNTIL),
+        new Request.Addressee(machine, SampleRecords.KVM1, UNTIL),
         Request.Kind.STOP,
         SampleRecords.uuid("web"),
         Optional.of("kvm2"),
@@ -60,7 +61,10 @@ class RequestsTest {
   void aRequestWithoutTheSealOfThisClusterIsLeftOut() throws IOException {
     requests(ClusterKey.generate(), CLUSTER).submit(request("other key"));
     requests(key, new UUID(2, 2)).submit(request("other cluster"));
-    Requests.local(RecordDirectory.readableByAll(share)).submit(request("unsealed"));
+    Request unsealed = request("unsealed");
+    Files.write(
+        share.resolve(Requests.REQUEST + unsealed.id()),
+        new RecordKind("request", 1).encode(unsealed.fields()));
     requests().submit(STOP);
     assertThat(requests().pending()).containsExactly(STOP);
   }

@@ -323,9 +323,9 @@ public final class DiskLeases implements AutoCloseable {
         startListener.arrives(guest);
       }
       holder.start(status.get(), inherited);
-      if (isWitnessed && keepsRecords()) {
+      if (isWitnessed && config.autoDiskLeases()) {
         callListener(guest, () -> startListener.beforeExec(guest, status.get()));
-      } else if (!isLocal && status.get().is(Operation.MIGRATION_IN) && keepsRecords()) {
+      } else if (!isLocal && status.get().is(Operation.MIGRATION_IN) && config.autoDiskLeases()) {
         callListener(guest, () -> startListener.beforeArrival(guest));
       }
     } finally {
@@ -338,10 +338,6 @@ public final class DiskLeases implements AutoCloseable {
     boolean _ =
         files.get(
             "the record of " + guest, call.asQuery(), () -> Timing.maxQueueing(cluster.latency()));
-  }
-
-  private boolean keepsRecords() {
-    return config.restarts().isOn() && config.autoDiskLeases();
   }
 
   /**
@@ -382,7 +378,7 @@ public final class DiskLeases implements AutoCloseable {
     try {
       boolean isNew = holder.acquire(wanted);
       if (wanted instanceof Wanted.Disk(String path, boolean shared) && !shared) {
-        if (isNew && keepsRecords() && !holder.local().isLocalGuest()) {
+        if (isNew && config.autoDiskLeases() && !holder.local().isLocalGuest()) {
           notifyWitness(holder, wanted, path);
         }
         if (!config.autoDiskLeases() && config.requireLeaseForDisks() && !holder.hasAny()) {

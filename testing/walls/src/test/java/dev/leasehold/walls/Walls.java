@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 
 /** The rules of {@code docs/internals/design.md}, "The modules", as ArchUnit rules. */
 final class Walls {
@@ -393,6 +394,38 @@ final class Walls {
           "RebootStart",
           "OldDefinitions",
           "OpensByPath");
+
+  /**
+   * The classes that put the parts of a daemon or of a command together. {@code Configuration} and
+   * {@code Requester} ask on behalf of the commands.
+   */
+  private static final Pattern WIRING =
+      Pattern.compile(
+          "dev\\.leasehold\\.(cluster\\.(host\\.Mode|config\\.RestartPolicy)|daemon\\.ServiceWiring"
+              + "|cli\\.(cluster\\.Configuration|libvirt\\.Requester|setup\\.\\w+|[\\w.]+Command))(\\$.*)?");
+
+  /**
+   * A part that asks for the mode has two behaviours, and their combinations are never all tested.
+   */
+  static final ArchRule ONLY_THE_WIRING_ASKS_FOR_THE_MODE =
+      noClasses()
+          .that(named("are no wiring", type -> !WIRING.matcher(type.getName()).matches()))
+          .should()
+          .accessTargetWhere(
+              DescribedPredicate.<JavaAccess<?>>describe(
+                  "the mode of the host", Walls::asksForMode))
+          .because("a host has only locks or is a member of a cluster, and that is chosen once");
+
+  private static boolean asksForMode(JavaAccess<?> access) {
+    String owner = access.getTargetOwner().getName();
+    return owner.equals(OURS + "cluster.host.Mode")
+        || Set.of(
+                OURS + "cluster.config.RestartPolicy.isSet",
+                OURS + "cluster.config.RestartPolicy$Scope.NONE",
+                OURS + "cli.cluster.Configuration.isMember",
+                OURS + "cli.cluster.Configuration.requireCluster")
+            .contains(owner + "." + access.getName());
+  }
 
   /** A path can lead somewhere else at any moment, if another user can write a part of it. */
   static final ArchRule FOREIGN_DIRECTORIES_ARE_HELD_OPEN =

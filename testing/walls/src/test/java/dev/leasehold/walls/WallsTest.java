@@ -104,6 +104,13 @@ class WallsTest {
   }
 
   @Test
+  void onlyTheWiringAsksForTheMode() {
+    Walls.ONLY_THE_WIRING_ASKS_FOR_THE_MODE.check(product);
+    assertThat(violates(Walls.ONLY_THE_WIRING_ASKS_FOR_THE_MODE, ViewSamples.AsksForTheMode.class))
+        .isTrue();
+  }
+
+  @Test
   void onlyStoresKnowTheirKind() {
     Walls.ONLY_STORES_KNOW_THEIR_KIND.check(product);
   }

@@ -21,7 +21,6 @@ import static dev.leasehold.libvirt.virtlockd.server.GuestState.SWITCHING_OVER;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.engine.LeaseSession;
@@ -257,9 +256,9 @@ class LeasesOfProcessesTest {
   /** libvirt asks for the disks of such a guest only at the resume, when its start is long over. */
   @Test
   void aGuestThatIsStartedPausedIsRecordedBeforeItFirstRuns(@TempDir Path own) throws Exception {
-    RestartPolicy ha = new RestartPolicy(RestartPolicy.Scope.ALL, List.of(), 0, false);
+
     Path leases = Files.createDirectory(own.resolve("leases"));
-    TestHost host = new TestHost(own, "kvm4", TestHost.config(leases, TestHost.Setting.PLAIN, ha));
+    TestHost host = new TestHost(own, "kvm4", TestHost.config(leases, TestHost.Setting.PLAIN));
     try (host) {
       host.start();
       for (GuestState paused : List.of(SUSPENDED, LEFT_PAUSED)) {

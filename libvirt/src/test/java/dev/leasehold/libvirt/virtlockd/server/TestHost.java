@@ -208,10 +208,7 @@ final class TestHost implements AutoCloseable {
   }
 
   static LeaseholdConfig config(Path leaseDirectory, Setting setting) {
-    return config(leaseDirectory, setting, RestartPolicy.DEFAULT);
-  }
 
-  static LeaseholdConfig config(Path leaseDirectory, Setting setting, RestartPolicy restarts) {
     return new LeaseholdConfig(
         setting.autoDiskLeases(),
         leaseDirectory.toString(),
@@ -236,7 +233,7 @@ final class TestHost implements AutoCloseable {
         Optional.empty(),
         Optional.empty(),
         List.of(),
-        restarts,
+        RestartPolicy.DEFAULT,
         List.of(),
         OutageSettings.DEFAULT,
         MaintenanceSettings.DEFAULT);

@@ -532,6 +532,7 @@ class DrainRuns {
     drain(lab, "a").succeeded();
     assertThat(drain(lab, "b", "laba", "--end").succeeded().output())
         .contains("Host laba takes guests again");
+
     assertThat(lab.leasehold("b", "retire", "laba").failed().output())
         .contains("host laba is alive");
     drain(lab, "a").succeeded();

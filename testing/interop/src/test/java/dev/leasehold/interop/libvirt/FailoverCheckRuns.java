@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 class FailoverCheckRuns {
   private static final Duration LONG = Duration.ofMinutes(3);
   private static final String OWN = "/var/lib/libvirt";
-  private static final String CONF_FILE = "/etc/leasehold/leasehold.conf";
+
   private static final String SECRET = "5f1e1d00-0000-4000-8000-0000000000aa";
   private static final String DISPLAY = "<graphics type='vnc' port='5977' autoport='no'/>";
 
@@ -71,19 +71,13 @@ class FailoverCheckRuns {
             lab.sh("b", HOOK);
             lab.run("stop-svc", "b", "libvirtd").succeeded(); // It looks for hooks when it starts.
             lab.run("start-svc", "b", "libvirtd").succeeded();
-            restartB(lab, "sed -i s/^restart_guests/#restart_guests/ " + CONF_FILE);
+
             startGuests(lab);
-            hostWithoutHa(lab);
+            hostWithoutTheKey(lab);
             predict(lab);
             cutThePower(lab);
           });
     }
-  }
-
-  private static void restartB(LibvirtLab lab, String change) {
-    lab.sh("b", change);
-    lab.run("stop-svc", "b", "virtlockd", "TERM").succeeded();
-    lab.run("start-svc", "b", "virtlockd").succeeded();
   }
 
   private static void define(LibvirtLab lab, String host, String name, String devices) {
@@ -149,14 +143,14 @@ class FailoverCheckRuns {
     return said;
   }
 
-  private static void hostWithoutHa(LibvirtLab lab) {
+  private static void hostWithoutTheKey(LibvirtLab lab) {
     assertThat(await(lab, "a", "status --no-wait", said -> said.contains("host labb has no HA")))
-        .contains("its daemon runs without restart_guests");
-    await(lab, "b", "check", said -> said.contains("lacks the key of the cluster of laba"));
+        .contains("it lacks the cluster key");
+    await(lab, "b", "check", said -> said.contains("leasehold key import"));
     assertThat(lab.leasehold("a", "check").output())
         .containsPattern("warning +failover: .* 0 of 11 HA guests would fail over");
     lab.bringKey();
-    restartB(lab, "sed -i s/^#restart_guests/restart_guests/ " + CONF_FILE);
+
     lab.start("b", "db2").succeeded();
   }
 

@@ -21,7 +21,7 @@ class GuestChangesRuns {
   private static final Duration LONG = Duration.ofMinutes(4);
   private static final String IMAGES = "/var/lib/libvirt/images/";
   private static final String SCSI = "<controller type='scsi' model='virtio-scsi'/>";
-  private static final String WITHDRAWN = "on a host that could not update its record";
+
   private static final String CONF =
       """
       restart_guests = "all"
@@ -47,7 +47,6 @@ class GuestChangesRuns {
       aSnapshotOfAStoppedGuestIsKnownElsewhere();
       snapshotsFailOverAndAMissingCdIsForetold();
       aRebootedHostKnowsWhetherItsPoolIsActive();
-      aHostWithoutHaWithdrawsItsGuests();
     }
 
     private void aLiveSwapOfDisksEndsWithItsRun() {
@@ -144,18 +143,6 @@ class GuestChangesRuns {
       awaitCheck("b", "1 of 1 HA guests would fail over");
       lab.sh("a", "virsh pool-destroy default");
       awaitCheck("b", "storage pool default is not active");
-    }
-
-    /** Nobody keeps the record of such a guest up to date, so no other host may start it. */
-    private void aHostWithoutHaWithdrawsItsGuests() {
-      assertThat(lab.leasehold("a", "guests", "pooled").output()).doesNotContain(WITHDRAWN);
-      lab.sh("b", "sed -i '/^restart_guests/s/all/none/' /etc/leasehold/leasehold.conf");
-      lab.run("stop-svc", "b", "virtlockd", "KILL").succeeded();
-      lab.run("start-svc", "b", "virtlockd").succeeded();
-      await(
-          "the record is withdrawn",
-          () -> lab.leasehold("a", "guests", "pooled").output().contains(WITHDRAWN));
-      assertThat(lab.state("b", "pooled")).isEqualTo("running");
     }
 
     private String image(String name) {

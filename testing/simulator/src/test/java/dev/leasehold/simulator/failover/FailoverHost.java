@@ -39,7 +39,9 @@ final class FailoverHost {
     /** The host reaches the storage, but no other host. */
     NO_NETWORK,
     READ_ONLY_DISK,
-    NO_HA,
+
+    /** The host runs no controllers, and keeps no records. */
+    LOCKS_ONLY,
     NO_KEY,
     FENCE_COMMAND,
 

@@ -78,7 +78,7 @@ public final class FailoverRun implements World.Driver {
     this.timing = new Timing(dice.pick(List.of(10, 20)), dice.pick(List.of(30, 60)));
     RestartPolicy restarts =
         new RestartPolicy(
-            RestartPolicy.Scope.ALL, dice.chance(0.3) ? List.of("g2", "g1") : List.of(), 0, false);
+            RestartPolicy.Scope.ALL, dice.chance(0.3) ? List.of("g2", "g1") : List.of(), 0);
     dice.skip(1);
     this.world =
         new World(seed, isRecorded, new World.Settings(timing, POLL, restarts, false), this);

@@ -47,7 +47,7 @@ final class HeadlineCheck {
   /** Makes the headline if a guest is overdue. Call this after each round of the controllers. */
   void run() {
     long now = world.scheduler().now();
-    if (now < dueAt || !daemon.hasHa()) {
+    if (now < dueAt) {
       return;
     }
     boolean hasStoodStill = now - dueAt > STANDSTILL;

@@ -87,8 +87,7 @@ public final class Scenario implements World.Driver {
             setting("restart_first").orElse(List.of()),
             Duration.ofSeconds(numericSetting("restart_wait").orElse(0)),
             0,
-            numericSetting("memory_overcommit").orElse(100),
-            false);
+            numericSetting("memory_overcommit").orElse(100));
     World.Settings settings =
         new World.Settings(
             new Timing(10, 60), Duration.ofMillis(500), restarts, setting("outages").isPresent());

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.Reply;
 import dev.leasehold.ha.record.Request;
-import dev.leasehold.ha.record.Requests;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -32,22 +30,13 @@ final class SimCommands {
       Optional<String> target,
       Set<Request.Flag> flags) {
     Optional<Request.Addressee> addressee =
-        hasHa(host)
-            ? world
-                .records()
-                .run(store -> store.offerOf(host.toString()))
-                .map(Request.Addressee::of)
-            : Optional.of(Request.Addressee.local(host.machine(), host.now()));
+        world.records().run(store -> store.offerOf(host.toString())).map(Request.Addressee::of);
     Optional<Request> request =
         addressee.map(
             it -> new Request(new UUID(2, made.size()), it, kind, subject, target, flags));
     request.ifPresent(made::add);
     request.ifPresent(this::submit);
     return request;
-  }
-
-  private static boolean hasHa(FailoverHost host) {
-    return !host.traits().contains(FailoverHost.Trait.NO_HA);
   }
 
   private FailoverHost hostOf(Request request) {
@@ -57,28 +46,20 @@ final class SimCommands {
         .orElseThrow();
   }
 
-  /** Returns the files through which a request goes: those of the store, or else of its host. */
-  private Requests filesOf(Request request, GuestStore store) {
-    FailoverHost host = hostOf(request);
-    return hasHa(host)
-        ? store.requests()
-        : Requests.local(host.daemon().map(SimDaemon::jobs).orElseGet(LocalDisk::new));
-  }
-
   private void submit(Request request) {
     var _ =
         world
             .records()
             .run(
                 store -> {
-                  filesOf(request, store).submit(request);
+                  store.requests().submit(request);
                   return true;
                 });
   }
 
   /** Marks a host as drained, and asks it to move its guests. */
   Optional<Request> drain(FailoverHost host, Optional<String> target, Set<Request.Flag> flags) {
-    if (hasHa(host) && !flags.contains(Request.Flag.DRY_RUN)) {
+    if (!flags.contains(Request.Flag.DRY_RUN)) {
       world.records().change(host.machine(), it -> it.withDrained(true));
     }
     return ask(host, Request.Kind.DRAIN, Request.ALL_GUESTS, target, flags);
@@ -97,7 +78,7 @@ final class SimCommands {
 
   /** Returns the daemon's last reply to a request. */
   Optional<Reply> replyTo(Request request) {
-    return world.records().run(store -> filesOf(request, store).replyTo(request));
+    return world.records().run(store -> store.requests().replyTo(request));
   }
 
   /** Whether a host may be working on a request of this kind for a guest. */

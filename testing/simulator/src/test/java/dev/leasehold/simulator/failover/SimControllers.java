@@ -11,6 +11,7 @@ import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.ha.control.DelayedAutostart;
 import dev.leasehold.ha.control.GuestEvent;
 import dev.leasehold.ha.control.GuestNotes;
 import dev.leasehold.ha.control.GuestScheduler;
@@ -19,9 +20,7 @@ import dev.leasehold.ha.control.RecordProblem;
 import dev.leasehold.ha.control.StoreLoss;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
-import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.MemoryCapacity;
-import dev.leasehold.ha.record.Requests;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
@@ -53,6 +52,7 @@ final class SimControllers implements Ports.DaemonPort {
   private final FailoverHost host;
   private final SharedRecords records;
   private final GuestScheduler scheduler;
+  private final DelayedAutostart autostart;
   private final HeadlineCheck headline;
   private final Set<SimProcess> claims = new HashSet<>();
   private boolean hasEnded;
@@ -76,7 +76,7 @@ final class SimControllers implements Ports.DaemonPort {
                 host.machine(),
                 host.toString(),
                 world.store().path(),
-                daemon.hasHa() ? world.settings().restarts() : RestartPolicy.DEFAULT,
+                world.settings().restarts(),
                 Duration.ofMinutes(3),
                 Duration.ofMinutes(host.traits().contains(FailoverHost.Trait.START_DELAY) ? 1 : 0),
                 List.copyOf(host.selves().values())),
@@ -84,7 +84,7 @@ final class SimControllers implements Ports.DaemonPort {
             daemon.tasks(),
             action -> daemon.spawn("action", action::run),
             daemon.watch(),
-            Optional.<GuestRecords>of(records).filter(_ -> daemon.hasHa()),
+            records,
             new GuestNotes(
                 new LocalDisk.UntilEnd(host.notes(), () -> hasEnded) {
                   @Override
@@ -99,12 +99,23 @@ final class SimControllers implements Ports.DaemonPort {
             daemon.libvirt(),
             Optional.of(
                 new Ports.Requesting(
-                    daemon.hasHa() ? records.requests() : Requests.local(jobs),
-                    jobs,
-                    new SimMoves(world, daemon, () -> hasEnded))),
+                    records.requests(), jobs, new SimMoves(world, daemon, () -> hasEnded))),
             this);
     try {
       this.scheduler = new GuestScheduler(ports);
+      this.autostart =
+          new DelayedAutostart(
+              new DelayedAutostart.Host(
+                  ports.cluster(),
+                  ports.notes(),
+                  ports.definitions(),
+                  ports.starts(),
+                  ports.processes()::hasProcess,
+                  ports.tasks(),
+                  ports.settings().autostartDelay(),
+                  () -> hasEnded,
+                  this::report,
+                  line -> log(System.Logger.Level.WARNING, line)));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -133,12 +144,27 @@ final class SimControllers implements Ports.DaemonPort {
     return scheduler;
   }
 
+  DelayedAutostart autostart() {
+    return autostart;
+  }
+
   boolean hasEnded() {
     return hasEnded;
   }
 
   void start() {
     Duration poll = world.settings().poll();
+    if (!daemon.isMember()) {
+      daemon.spawn(
+          "autostart",
+          () -> {
+            while (!hasEnded) {
+              autostart.startDue();
+              daemon.tasks().sleep(poll);
+            }
+          });
+      return;
+    }
     daemon.spawn(
         "cluster",
         () -> {
@@ -171,9 +197,7 @@ final class SimControllers implements Ports.DaemonPort {
       agents = scheduler.connectedAgents();
       offerSoon();
     }
-    if (daemon.hasHa()
-        && me.isPresent()
-        && (world.scheduler().now() >= offerAt || !me.equals(offeredAs))) {
+    if (me.isPresent() && (world.scheduler().now() >= offerAt || !me.equals(offeredAs))) {
       MemoryCapacity room =
           MemoryCapacity.of(
               world.settings().restarts(), host.memory(), scheduler.committedMemory());

@@ -232,8 +232,8 @@ final class SimDaemon {
     }
   }
 
-  boolean hasHa() {
-    return !host.traits().contains(FailoverHost.Trait.NO_HA);
+  boolean isMember() {
+    return !host.traits().contains(FailoverHost.Trait.LOCKS_ONLY);
   }
 
   /** A call of libvirt that the gate of a guest answers. */
@@ -244,6 +244,9 @@ final class SimDaemon {
 
   /** Makes a call of the gate. It waits for a daemon, and fails if that daemon ends meanwhile. */
   void gate(Qemu qemu, GateCall call) throws IOException {
+    if (!isMember()) {
+      return;
+    }
     while (controllers.hasEnded()) {
       tasks.sleep(Duration.ofMillis(100));
     }
@@ -258,11 +261,16 @@ final class SimDaemon {
     }
   }
 
-  /** Like {@link #gate}, for a call that a host without HA does not make. */
-  void gateWithHa(Qemu qemu, GateCall call) throws IOException {
-    if (hasHa()) {
-      gate(qemu, call);
+  /** Asks whether a new process may go on. */
+  void admit(Qemu qemu) throws IOException {
+    try {
+      if (!isMember()) {
+        controllers.autostart().admit(qemu.named());
+      }
+    } catch (LeaseFailure e) {
+      throw new IOException(e.message(), e);
     }
+    gate(qemu, gate -> gate.admit(qemu.named()));
   }
 
   private void join() throws IOException, LeaseException {

@@ -249,7 +249,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
         () -> {
           daemon.gate(qemu, gate -> gate.continues(qemu.named(), SimGuestProcess.of(world, qemu)));
           daemon.gate(qemu, gate -> gate.arrives(qemu.named()));
-          daemon.gateWithHa(qemu, gate -> gate.beforeArrival(qemu.named()));
+          daemon.gate(qemu, gate -> gate.beforeArrival(qemu.named()));
           if (last == MigrationStep.ANNOUNCEMENT || !source.runs() || !qemu.process().alive()) {
             throw new IOException("the migration has failed");
           }
@@ -378,10 +378,10 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
           if (faults.contains(Fault.SPOILS_STATUS)) {
             startUnchecked(qemu);
           }
-          daemon.gateWithHa(qemu, gate -> gate.starts(guest, SimGuestProcess.of(world, qemu)));
+          daemon.gate(qemu, gate -> gate.starts(guest, SimGuestProcess.of(world, qemu)));
           acquire(qemu, HoldMode.EXCLUSIVE, AcquireOptions.DEFAULT);
           definition.guest().hasAcquiredLeases();
-          daemon.gateWithHa(qemu, gate -> gate.beforeExec(guest, SimGuestProcess.of(world, qemu)));
+          daemon.gate(qemu, gate -> gate.beforeExec(guest, SimGuestProcess.of(world, qemu)));
           daemon.tasks().sleep(Duration.ofMillis(50));
           if (faults.contains(Fault.FAILS_STARTS) || world.driver().failsToStart()) {
             throw new IOException("QEMU has failed");
@@ -389,9 +389,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
           definition.guest().isAboutToRun(how);
           writeLastWriter(qemu);
           finishStart(qemu, how);
-          if (isChosen
-              || host.traits().contains(FailoverHost.Trait.NO_KEY)
-              || host.traits().contains(FailoverHost.Trait.NO_HA)) {
+          if (isChosen || host.traits().contains(FailoverHost.Trait.NO_KEY) || !daemon.isMember()) {
             definition.guest().acceptsFirmwareOf(host);
           }
           qemu.startCpus(how);
@@ -449,7 +447,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   /** Has the gate admit a process, and runs the rest of its start. A failure ends the process. */
   private void run(Qemu qemu, SimDaemon.Work rest) throws IOException, LeaseException {
     try {
-      daemon.gate(qemu, gate -> gate.admit(qemu.named()));
+      daemon.admit(qemu);
       rest.run();
     } finally {
       if (!qemu.runs()) {
@@ -515,7 +513,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
   private void finishStart(Qemu qemu, Vm.Start how) throws IOException, LeaseException {
     Vm guest = qemu.guest();
-    daemon.gateWithHa(qemu, gate -> gate.onAcquired(qemu.named(), guest.diskNames().getFirst()));
+    daemon.gate(qemu, gate -> gate.onAcquired(qemu.named(), guest.diskNames().getFirst()));
     daemon.tasks().sleep(Duration.ofMillis(guest.has(Vm.Trait.SLOW_START) ? 20_000 : 300));
     daemon.manager().lockspaces().ensureValid(Name.of(LeaseholdConfig.LOCKSPACE));
     if (!qemu.process().alive()

@@ -137,8 +137,8 @@ final class Mutants {
             .patch(
                 "daemon",
                 "failover.ClusterOverview",
-                "if (ports.records().isPresent()) {",
-                "if (cluster.isPresent()) {")
+                "report.covered(",
+                "if (cluster.isPresent()) report.covered(")
             .inScenario("failover/the-whole-cluster-loses-its-power.txt")
             .causing("false-green"),
         Mutant.of("guests: restarts are not counted")

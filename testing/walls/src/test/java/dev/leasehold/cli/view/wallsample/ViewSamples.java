@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view.wallsample;
 
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.daemon.files.SealedHistory;
 import dev.leasehold.daemon.status.StatusProvider;
 import dev.leasehold.ha.record.GuestArchive;
@@ -19,6 +20,12 @@ public final class ViewSamples {
   public static final class AmendsARecord {
     boolean forget(GuestStore store, GuestRecord record) throws IOException {
       return store.amend(record, record.forgotten(), GuestArchive.EMPTY);
+    }
+  }
+
+  public static final class AsksForTheMode {
+    boolean hasRecords(LeaseholdConfig config) {
+      return config.restarts().isSet();
     }
   }
 
