@@ -4,9 +4,9 @@
 
 ceph_secret=5ec4e700-0000-4000-8000-000000000001
 
-# The store keeps sanlock's format. In Leasehold's, a host takes the stall of CephFS for an outage of its own, and so waits three
+# The store gets sanlock's format. In Leasehold's, a host takes the stall of CephFS for an outage of its own, and so waits three
 # more minutes for a host that has lost its cable.
-setup_options='--sanlock-format'
+store_format=sanlock
 takeover_limit=400
 
 # Starts Ceph with the pool "vms" and the file system "fs", and puts ceph.conf and the clients' keys into /mnt/share.

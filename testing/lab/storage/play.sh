@@ -18,6 +18,7 @@ scenes='refused_start migration power_cut cut_cable'
 io_timeout=3     # empty leaves the choice to "leasehold setup"
 fire_timeout=15  # of the watchdog
 setup_options=''
+store_format=leasehold
 patience=150     # seconds for one command, and for whatever needs no timeout to run out
 takeover_limit=150 # seconds from a fault until web must run on the other host
 cut_seconds=0    # the cable stays out for at least so long, and in any case until the takeover
@@ -56,6 +57,7 @@ set_up() {
   on_both storage_attach
   storage_prepare
   set_up_leasehold
+  [ "$store_format" = leasehold ] || must kvm1 "leasehold stores convert --to $store_format"
   create_guests
   note "two hosts are set up on $store"
 }
@@ -223,7 +225,7 @@ before_fault() {
 }
 
 # In Leasehold's format, a host that has only just joined would wait for a dead one for as long as an outage is tolerated.
-can_fail_over() { [[ $setup_options == *--sanlock-format* ]] || on $holder 'leasehold status --all' | grep -q "because $other promises"; }
+can_fail_over() { [ "$store_format" = sanlock ] || on $holder 'leasehold status --all' | grep -q "because $other promises"; }
 
 # Waits until web runs on the other host, which is $holder from then on.
 expect_takeover() {

@@ -78,39 +78,39 @@ public final class Main {
   private static SequencedMap<String, List<Subcommand>> groups() {
     SequencedMap<String, List<Subcommand>> groups = new LinkedHashMap<>();
     groups.put(
-        "Guests",
-        List.of(
-            new GuestsCommand(),
-            new StartCommand(),
-            new StopCommand(),
-            new HaCommand(),
-            new WhyCommand()));
-    groups.put(
-        "Monitoring",
+        "Every day",
         List.of(
             new StatusCommand(),
-            new CheckCommand(),
+            new GuestsCommand(),
+            new WhyCommand(),
             new EventsCommand(),
-            new MuteCommand(),
-            new TestNotifyCommand(),
-            new BugReportCommand()));
-    groups.put(
-        "Maintenance and fencing",
-        List.of(
-            new DrainCommand(),
+            new StartCommand(),
+            new StopCommand(),
             new MigrateCommand(),
-            new HomeCommand(),
-            new MaintenanceCommand(),
-            new FencedCommand(),
-            new RetireCommand(),
-            new CleanupCommand()));
+            new DrainCommand()));
     groups.put(
         "Setup",
         List.of(
             new SetupCommand(),
-            new KeyCommand(),
+            new CheckCommand(),
+            new HaCommand(),
             new SettingsCommand(),
+            new TestNotifyCommand()));
+    groups.put(
+        "Maintenance and faults",
+        List.of(
+            new HomeCommand(),
+            new MaintenanceCommand(),
+            new FencedCommand(),
+            new RetireCommand(),
+            new MuteCommand(),
+            new BugReportCommand()));
+    groups.put(
+        "Rarely needed",
+        List.of(
+            new KeyCommand(),
             new StoresCommand(),
+            new CleanupCommand(),
             new VerifyStorageCommand(),
             new DaemonCommand()));
     groups.put(

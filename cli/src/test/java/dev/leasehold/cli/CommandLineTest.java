@@ -119,8 +119,7 @@ class CommandLineTest {
   @Test
   void nothingAtAll() {
     assertThat(run(List.of())).isEqualTo(64);
-    assertThat(err())
-        .contains("a command is missing. Give one of guests, start, stop, ha, why, status,");
+    assertThat(err()).contains("a command is missing. Give one of status, guests, why, events,");
   }
 
   @ParameterizedTest
@@ -163,7 +162,7 @@ class CommandLineTest {
     }
     out.reset();
     assertThat(run(List.of("--help"))).isZero();
-    assertThat(out()).contains("libvirt.\n", "\n\nGuests:\n  guests ", "\n\nSetup:\n  setup ");
+    assertThat(out()).contains("libvirt.\n", "\n\nEvery day:\n  status ", "\n\nSetup:\n  setup ");
     assertThat(out().lines()).allMatch(line -> line.length() <= 80);
     for (Subcommand command : Main.commands()) {
       assertThat(out()).contains("\n  " + command.commandName() + " ");

@@ -68,7 +68,7 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
     boolean toLeasehold = format == StoreFormat.LEASEHOLD;
     try {
       if (toLeasehold) {
-        requireNoSanlockHost(read());
+        requireNoSanlockHost();
       }
       format.want(store.records());
       progress.accept("the unused host ids");
@@ -92,9 +92,9 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
   }
 
   /** Fails if a member may run sanlock's daemon, which could not rejoin after its next boot. */
-  private void requireNoSanlockHost(LockspaceSnapshot lockspace) throws IOException, LeaseFailure {
+  public void requireNoSanlockHost() throws IOException, LeaseException, LeaseFailure {
     List<LeaderRecord> others = new ArrayList<>();
-    for (LeaderRecord member : members(lockspace)) {
+    for (LeaderRecord member : members(read())) {
       boolean isLeasehold =
           member.hasLeaseholdFormat()
               || HostNames.isRun(member.resourceName().toString())

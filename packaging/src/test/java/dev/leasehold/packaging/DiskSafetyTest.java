@@ -52,7 +52,7 @@ class DiskSafetyTest {
   void undoEarlierTests() throws Exception {
     HostPair.destroyGuests(kvm1);
     HostPair.destroyGuests(kvm2);
-    hosts.configure("restart_guests", "none");
+    hosts.keepOnlyLocks();
   }
 
   @AfterAll
@@ -167,7 +167,7 @@ class DiskSafetyTest {
 
   @Test
   void aRevertToAnExternalSnapshotWithMemorySucceedsWithRestartGuests() throws Exception {
-    hosts.configure("restart_guests", "all");
+    hosts.formCluster();
     PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "external", PLAIN);
     kvm1.ok(
         "virsh snapshot-create-as external first --diskspec vda,snapshot=external"
@@ -188,7 +188,7 @@ class DiskSafetyTest {
   @Order(1) // The page then has only this test's guest.
   void cockpitMovesStopsAndStartsAGuestOnlyWithAdministrativeAccess() throws Exception {
     Needs.programs("chromium", "systemd-socket-activate");
-    hosts.configure("restart_guests", "all");
+    hosts.formCluster();
     PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "clicked", PLAIN);
     kvm1.until("leasehold migrate --dry-run clicked kvm2");
 
@@ -225,7 +225,7 @@ class DiskSafetyTest {
   /** libvirt believes the forged files once it is restarted, and writes them again as root's. */
   @Test
   void qemusUserGetsNoProgramRunByForgingLibvirtsFiles() throws Exception {
-    hosts.configure("restart_guests", "all");
+    hosts.formCluster();
     PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "forged", PLAIN);
     kvm1.ok(TestScripts.command(DiskSafetyTest.class, "forge-status.sh", HostPair.IMAGES));
     String recorded = kvm2.until("leasehold guests forged --xml | grep -z forgery");

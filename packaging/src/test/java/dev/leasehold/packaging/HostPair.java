@@ -23,14 +23,13 @@ record HostPair(Path directory, DebianHost kvm1, DebianHost kvm2) implements Aut
   /** The shared directory for images, as the hosts see it. */
   static final String IMAGES = "/mnt/share/images";
 
-  /**
-   * A directory of one machine passes for shared storage here, and no host has a watchdog. The
-   * hosts have no network over which they could promise each other to survive an outage.
-   */
+  /** A directory of one machine passes for shared storage here, and no host has a watchdog. */
   static final String SETUP =
-      "leasehold setup --yes --accept shared --accept watchdog --sanlock-format /mnt/share/leases";
+      "leasehold setup --yes --accept shared --accept watchdog /mnt/share/leases";
 
-  /** Boots both hosts, installs the packages, and waits until guests can be started. */
+  private static final String KEY = "leasehold-key-1 4830d524cb4888e9 " + "5a".repeat(32);
+
+  /** Boots both hosts, sets them up with only locks, and waits until guests can be started. */
   static HostPair boot(String test, String release) throws Exception {
     Needs.compiler();
     Path directory = DebianHost.directory(test, "");
@@ -71,9 +70,27 @@ record HostPair(Path directory, DebianHost kvm1, DebianHost kvm2) implements Aut
       }
     }
     // On a busy machine the new daemon may not answer the last question of the setup in time.
-    kvm1.until(SETUP);
-    String key = kvm1.ok("leasehold key export").strip();
-    kvm2.until("echo '%s' | %s --key-file /dev/stdin".formatted(key, SETUP));
+    kvm1.until(SETUP + " --locks-only");
+    kvm2.until(SETUP);
+  }
+
+  /**
+   * Makes a cluster in which all guests have HA. The store keeps sanlock's format, because the
+   * hosts have no network over which they could promise each other to survive an outage.
+   */
+  void formCluster() throws Exception {
+    for (DebianHost host : List.of(kvm1, kvm2)) {
+      host.ok("echo '%s' | leasehold key import".formatted(KEY));
+    }
+    configure("restart_guests", "all");
+  }
+
+  /** Undoes {@link #formCluster}. */
+  void keepOnlyLocks() throws Exception {
+    for (DebianHost host : List.of(kvm1, kvm2)) {
+      host.ok("rm -f /etc/leasehold/private/cluster.key");
+    }
+    configure("restart_guests", "none");
   }
 
   /** Sets a key of {@code leasehold.conf} on both hosts, and restarts the daemons if it is new. */

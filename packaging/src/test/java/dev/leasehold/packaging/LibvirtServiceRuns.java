@@ -75,7 +75,7 @@ class LibvirtServiceRuns {
   @Test
   @Order(2)
   void aLibvirtdThatRootHasStoppedStaysStopped() throws Exception {
-    hosts.configure("restart_guests", "all");
+    hosts.formCluster();
 
     LibvirtService.staysStoppedThroughACrash(hosts, "libvirtd");
   }
@@ -83,7 +83,7 @@ class LibvirtServiceRuns {
   @Test
   @Order(3)
   void aGuestWithAutostartOnceIsStartedAtTheNextBoot() throws Exception {
-    hosts.configure("restart_guests", "all");
+    hosts.formCluster();
     PatternGuest.onBothHosts(hosts, "once", PLAIN);
     kvm1.ok("virsh autostart --once once");
 
@@ -98,7 +98,7 @@ class LibvirtServiceRuns {
   @Test
   @Order(4)
   void guestsThatLibvirtStopsForARebootRunAgainUnlessTheyHaveMoved() throws Exception {
-    hosts.configure("restart_guests", "all");
+    hosts.formCluster();
     replaceLibvirtGuests(kvm1, "auto_shutdown_try_shutdown = \"all\"", "auto_shutdown_wait = 3");
     PatternGuest staying = PatternGuest.runningOnKvm1(hosts, "staying", PLAIN);
     PatternGuest.onBothHosts(hosts, "moving", PLAIN);
@@ -136,7 +136,7 @@ class LibvirtServiceRuns {
   @Test
   @Order(5)
   void aGuestThatOutlastsLogindsDelayRunsAgain() throws Exception {
-    hosts.configure("restart_guests", "all");
+    hosts.formCluster();
     replaceLibvirtGuests(
         kvm1, NO_RESTORE, "auto_shutdown_try_shutdown = \"all\"", "auto_shutdown_wait = 12");
     PatternGuest.runningOnKvm1(hosts, "deaf", PLAIN);
@@ -149,7 +149,7 @@ class LibvirtServiceRuns {
   @Test
   @Order(6)
   void aGuestThatLibvirtSavesIsRestored() throws Exception {
-    hosts.configure("restart_guests", "all");
+    hosts.formCluster();
     replaceLibvirtGuests(kvm1, NO_RESTORE, "auto_shutdown_try_save = \"persistent\"");
     PatternGuest.runningOnKvm1(hosts, "saved", PLAIN);
     // Another program delays the shutdown, so the guest ends while systemd still says "running".
@@ -164,7 +164,7 @@ class LibvirtServiceRuns {
   @Test
   @Order(7)
   void aSavedGuestIsRestoredWithoutItsDeletedCd() throws Exception {
-    hosts.configure("restart_guests", "all");
+    hosts.formCluster();
     PatternGuest guest = PatternGuest.onBothHosts(hosts, "installed", PLAIN);
     String cd = "/var/lib/libvirt/images/installer.iso";
     kvm1.ok(
@@ -194,7 +194,7 @@ class LibvirtServiceRuns {
   @Test
   @Order(8)
   void autostartKeepsLibvirtsDelay() throws Exception {
-    hosts.configure("restart_guests", "all");
+    hosts.formCluster();
     replaceLibvirtGuests(kvm1, "auto_start_delay = 30000");
     PatternGuest.onBothHosts(hosts, "first", PLAIN);
     PatternGuest.onBothHosts(hosts, "second", PLAIN);
@@ -218,7 +218,7 @@ class LibvirtServiceRuns {
   @Test
   @Order(9) // This test removes libvirtd's units from kvm1.
   void aVirtqemudThatRootHasStoppedStaysStopped() throws Exception {
-    hosts.configure("restart_guests", "all");
+    hosts.formCluster();
     kvm1.ok(TestScripts.command(LibvirtServiceRuns.class, "become-virtqemud.sh"));
 
     LibvirtService.staysStoppedThroughACrash(hosts, "virtqemud");

@@ -33,7 +33,7 @@ class LibvirtToolRuns {
   void bootHosts() throws Exception {
     hosts = HostPair.boot("libvirt-tools", "trixie-tools");
     // Only hosts with HA keep records, and check each start against them.
-    hosts.configure("restart_guests", "all");
+    hosts.formCluster();
     kvm1 = hosts.kvm1();
     kvm2 = hosts.kvm2();
   }

@@ -64,7 +64,7 @@ class PatchPlaybookRuns {
   }
 
   private static void prepare(HostPair hosts) throws Exception {
-    hosts.configure("restart_guests", "all");
+    hosts.formCluster();
     Tool.ok("install", SCRIPTS + "/prepare-patch-day.sh", hosts.directory() + "/share");
     hosts.kvm1().ok("/mnt/share/prepare-patch-day.sh");
     hosts.kvm2().ok("/mnt/share/prepare-patch-day.sh");

@@ -31,8 +31,8 @@ class ShareWriterTest {
     Path directory = DebianHost.directory("share-writer", "");
     try (DebianHost host = DebianHost.boot(directory, "kvm1", "trixie")) {
       host.ok(TestScripts.command(ShareWriterTest.class, "forge-images.sh"));
-      host.until(
-          "leasehold setup --yes --no-ha --accept shared --accept watchdog /mnt/share/leases");
+      host.until("leasehold setup --yes --accept shared --accept watchdog /mnt/share/leases");
+      host.ok("leasehold ha off");
       new PatternGuest("stopped", IMAGES + "stopped.qcow2").define(host, "");
       new PatternGuest("booted", IMAGES + "booted.qcow2").define(host, "");
       new PatternGuest("spoilt", IMAGES + "spoilt.qcow2").define(host, "");

@@ -54,11 +54,11 @@ import picocli.CommandLine.Parameters;
     header = "show, copy or change the cluster key",
     description =
         """
-        The hosts authenticate their messages with a key that only they have. With HA,
-        they also encrypt the definitions of their guests on the shared storage with
+        The hosts of a cluster authenticate their messages with a key that only they
+        have, and encrypt the definitions of their guests on the shared storage with
         it. "leasehold setup" creates it on the first host, and fetches it on the
-        others. Disk leases need no key. Without an ACTION, the command shows the id
-        of the key of each host. It needs root, and no action stops a guest.
+        others. A host with only locks has none. Without an ACTION, the command shows
+        the id of the key of each host. It needs root, and no action stops a guest.
 
         "export" prints the secret key, and "import" takes it from standard input.
         "new" creates a key. If there is one already, the old key stays in use beside
@@ -114,14 +114,13 @@ public final class KeyCommand extends Subcommand {
     if (force && !stolen && !action.equals("retire")) {
       throw new UsageException("--force goes only with the action retire, or with new --stolen");
     }
+    boolean changesKey = List.of("import", "new", "retire").contains(action);
+    boolean hadOnlyLocks = changesKey && hasOnlyLocks();
     try {
       switch (action) {
         case "" -> show(terminal);
         case "export" -> terminal.print(ClusterKey.read(ClusterKey.FILE).text());
-        case "import" -> {
-          importKey(terminal);
-          SettingsCommand.awaitHaAfterImport(configuration, terminal);
-        }
+        case "import" -> importKey(terminal);
         case "new" -> {
           if (stolen) {
             replaceStolen(terminal);
@@ -135,7 +134,10 @@ public final class KeyCommand extends Subcommand {
                 "there is no action \"%s\"; the actions are export, import, new and retire"
                     .formatted(Printable.line(action)));
       }
-      if (List.of("import", "new", "retire").contains(action)) {
+      if (hadOnlyLocks) {
+        // A daemon chooses its mode when it starts, and the setup restarts it.
+        terminal.print("Next, run on this host: leasehold setup --cluster DIRECTORY\n");
+      } else if (changesKey) {
         awaitPublished(terminal);
       }
       return ExitCode.OK.number();
@@ -144,6 +146,14 @@ public final class KeyCommand extends Subcommand {
           e,
           "the records of the guests cannot be read or written: %s\nRun this again as root, with the lease directory mounted."
               .formatted(Printable.line(Reason.of(e))));
+    }
+  }
+
+  private boolean hasOnlyLocks() {
+    try {
+      return !Configuration.isMember(configuration.read().config());
+    } catch (Failure e) {
+      return false; // A key may be imported on a host whose configuration is still wrong.
     }
   }
 
@@ -193,11 +203,7 @@ public final class KeyCommand extends Subcommand {
     }
   }
 
-  /**
-   * Opens the sealed records with this host's key. The daemon cannot say whether that key fits: a
-   * host with a wrong key refuses the setting that switches HA on, so its daemon never reads the
-   * sealed records.
-   */
+  /** Opens the sealed records with this host's key, to see whether that key fits. */
   private void readAndShow(Terminal terminal) throws Failure, IOException {
     GuestStore store = store();
     List<String> own = store.keyIds();

@@ -4,6 +4,7 @@ package dev.leasehold.cli.cluster;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cluster.AnnouncedOutage;
 import dev.leasehold.cluster.OutagePreparation;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.OutageSettings;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -67,7 +68,9 @@ public final class MaintenanceCommand extends Subcommand {
           "the first operand is the word storage: leasehold maintenance storage TIME");
     }
     Bounds.check("TIME", length, 0, OutageSettings.MAX_OUTAGE.toSeconds());
-    LeaseStore store = ClusterStores.configured(configuration.read().config());
+    LeaseholdConfig config = configuration.read().config();
+    Configuration.requireCluster(config, "leasehold maintenance");
+    LeaseStore store = ClusterStores.configured(config);
     if (length.isZero()) {
       end(store, terminal);
       return ExitCode.OK.number();

@@ -43,7 +43,7 @@ import picocli.CommandLine.Parameters;
         """
         Mutes a problem that "leasehold status" shows on this host. SUBJECT is its
         guest, host or path, and is needed if several problems have that KIND.
-        Run this as root, on a host that has the cluster key.
+        Run this as root, on any host of a cluster.
 
         A muted problem is still shown, but sends no notification, raises no alert,
         and does not count for the exit code of "leasehold status". The mute ends
@@ -78,6 +78,7 @@ public final class MuteCommand extends Subcommand {
   public int run(Terminal terminal) throws Failure {
     requireMutableKind();
     LeaseholdConfig config = configuration.read().config();
+    Configuration.requireCluster(config, "leasehold mute");
     terminal.print(SettingsCommand.inCluster(config, (store, _) -> change(store)));
     VisibleEffect.await(
         config.store().path(),

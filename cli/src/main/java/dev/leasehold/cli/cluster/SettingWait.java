@@ -66,8 +66,7 @@ record SettingWait(LeaseholdConfig config, Key key, String value) {
   }
 
   private boolean appliesAutomatically(HostRecord host) {
-    boolean needsNoRestart =
-        key == Key.RESTART_GUESTS && host.hasFailover() && !value.equals("none");
+    boolean needsNoRestart = key == Key.RESTART_GUESTS && host.hasFailover();
     return key != Key.IO_TIMEOUT
         && (needsNoRestart || host.facts().setup().filter(HostSetup::restartsItself).isPresent());
   }

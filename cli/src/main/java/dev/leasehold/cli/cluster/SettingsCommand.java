@@ -46,7 +46,6 @@ import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -77,9 +76,8 @@ import picocli.CommandLine.Parameters;
         and names the hosts that have not done so yet. A host takes a new io_timeout
         only when its daemon is stopped and started while it has no guests.
 
-        If the cluster has a key, a change needs that key, and so does HA. A host
-        whose own file says "none" takes no part in failover, whatever the cluster
-        sets.
+        In a cluster, a change needs the cluster key. restart_guests needs a cluster,
+        and cannot be unset.
         """,
     footer =
         """
@@ -114,6 +112,9 @@ public final class SettingsCommand extends Subcommand {
     LeaseholdConfig config = files.config();
     if (!operands.isEmpty()) {
       Key key = key(operands.getFirst());
+      if (key == Key.RESTART_GUESTS) {
+        requireHaDefault(config, operands.getLast());
+      }
       set(config, key, operands.getLast(), terminal);
       if (operands.getLast().equals(UNSET)) {
         terminal.print("Each host goes back to the value in its own files.\n");
@@ -138,6 +139,14 @@ public final class SettingsCommand extends Subcommand {
     return ExitCode.OK.number();
   }
 
+  private static void requireHaDefault(LeaseholdConfig config, String value) throws Failure {
+    if (List.of("none", UNSET).contains(value)) {
+      throw new UsageException(
+          "restart_guests is all, autostart or chosen. To turn HA off: leasehold ha off");
+    }
+    Configuration.requireCluster(config, "leasehold settings restart_guests");
+  }
+
   /** Changes one setting of the cluster, and waits until the hosts have taken its new value. */
   public static void set(LeaseholdConfig config, Key key, String value, Terminal terminal)
       throws Failure {
@@ -155,20 +164,6 @@ public final class SettingsCommand extends Subcommand {
         .restartGuests()
         .map(Scope::of)
         .orElse(config.restarts().guests());
-  }
-
-  /** Waits until this host applies the cluster's HA, which it could not accept without the key. */
-  static void awaitHaAfterImport(Configuration configuration, Terminal terminal) {
-    try {
-      LeaseholdConfig config = configuration.read().config();
-      Scope wanted = restartGuests(config);
-      if (wanted != Scope.NONE && !config.restarts().optsOut()) {
-        String value = wanted.name().toLowerCase(Locale.ROOT);
-        awaitHere(new SettingWait(config, Key.RESTART_GUESTS, value), terminal);
-      }
-    } catch (Failure e) {
-      // A key may be imported before the setup, or while the storage is away.
-    }
   }
 
   /** Waits until this host obeys a value, and says so if it does not. */
@@ -218,7 +213,7 @@ public final class SettingsCommand extends Subcommand {
   static <T> T inCluster(LeaseholdConfig config, Work<T> work) throws Failure {
     LeaseStore store = LeaseStore.at(HostPorts.system(), config.store());
     try {
-      return work.in(store, requireCluster(store));
+      return work.in(store, requireLockspace(store));
     } catch (ClusterKeyException e) {
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
@@ -241,7 +236,7 @@ public final class SettingsCommand extends Subcommand {
     }
   }
 
-  private static LockspaceSnapshot requireCluster(LeaseStore store) throws Failure {
+  private static LockspaceSnapshot requireLockspace(LeaseStore store) throws Failure {
     try {
       store.requireAnswer();
       Optional<LockspaceSnapshot> lockspace = store.lockspace();
@@ -275,7 +270,7 @@ public final class SettingsCommand extends Subcommand {
   private static String change(
       LeaseholdConfig config, LeaseStore store, Key key, String value, Terminal terminal)
       throws Failure, IOException {
-    if (!ClusterKey.exists(ClusterKey.FILE) && (setsUpHa(key, value) || isSealed(store))) {
+    if (!ClusterKey.exists(ClusterKey.FILE) && (key == Key.RESTART_GUESTS || isSealed(store))) {
       ClusterKey _ = ClusterKey.read(ClusterKey.FILE); // This fails, and says how to get the key.
     }
     SealedSettings.Accepted accepted = accepted(store);
@@ -298,11 +293,6 @@ public final class SettingsCommand extends Subcommand {
       }
     } catch (ConfException e) {
       throw new UsageException(Printable.line(e.message()));
-    }
-    if (setsUpHa(key, value) && config.restarts().optsOut()) {
-      terminal.printError(
-          "this host takes no part in HA until you remove restart_guests = \"none\" from its"
-              + " leasehold.conf");
     }
     terminal.print(announcement(key, value));
     if (key == Key.ISOLATION_TOLERANCE && !after.fireTimeout().equals(before.fireTimeout())) {
@@ -346,7 +336,7 @@ public final class SettingsCommand extends Subcommand {
       text += new SettingWait(config, Key.WATCHDOG_FIRE_TIMEOUT, seconds).laggards(hosts);
     }
     boolean hasLaggards = !wait.laggards(hosts).isEmpty();
-    if (hasLaggards && setsUpHa(key, wait.value())) {
+    if (hasLaggards && key == Key.RESTART_GUESTS) {
       text += "Each host needs the cluster key; \"leasehold key\" says whether it has it.\n";
     }
     if (hasLaggards && key == Key.LEASE_IDENTITY) {
@@ -378,22 +368,18 @@ public final class SettingsCommand extends Subcommand {
   /** Returns the line that confirms a new value, and says what it means for HA. */
   private static String announcement(Key key, String value) {
     String line = "The cluster's %s is now %s.".formatted(key.text(), value);
-    return setsUpHa(key, value) ? line + " " + describeHaDefault(Scope.of(value)) : line + "\n";
+    return key == Key.RESTART_GUESTS
+        ? line + " " + describeHaDefault(Scope.of(value))
+        : line + "\n";
   }
 
   /** Returns a line that explains the cluster's default for HA. */
   public static String describeHaDefault(Scope usual) {
     return switch (usual) {
-      case NONE -> "HA is not set up. To give it to all guests: leasehold ha on\n";
-      case CHOSEN -> "By default, guests have no HA.\n";
+      case NONE, CHOSEN -> "By default, guests have no HA.\n";
       case AUTOSTART -> "By default, the guests that have autostart enabled have HA.\n";
       case ALL -> "By default, all guests have HA.\n";
     };
-  }
-
-  /** Whether this value of a setting makes the hosts take part in failover. */
-  private static boolean setsUpHa(Key key, String value) {
-    return key == Key.RESTART_GUESTS && !List.of("none", UNSET).contains(value);
   }
 
   private static void requireFitForIsolation(LeaseStore store, boolean isFast) throws Failure {
@@ -404,7 +390,7 @@ public final class SettingsCommand extends Subcommand {
           "a fast failover is not possible with leases in %s: %s\nFor a fast failover, keep the leases on other storage, such as a block device."
               .formatted(Printable.line(store.path()), stall.get().againstFastFailover()));
     }
-    if (!requireCluster(store).first().hasLeaseholdFormat()) {
+    if (!requireLockspace(store).first().hasLeaseholdFormat()) {
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
           "isolation_tolerance needs Leasehold's format, and %s has sanlock's\nIf no host runs sanlock's daemon, convert it first: %s"

@@ -40,11 +40,10 @@ import picocli.CommandLine.Parameters;
     header = "convert the lease store, or make this host forget it",
     description =
         """
-        convert: with --to leasehold, guests outlive an outage of the storage, and
-        sanlock's daemon cannot join the store any more; each host then opens a UDP
-        port (7655 unless witness_listen says otherwise). --to sanlock undoes that.
-        Run it as root on one host.
-        All others follow within seconds, and guests keep running.
+        convert: with --to sanlock, sanlock's daemon can join the store, and an outage
+        of the storage stops the guests. --to leasehold undoes that in a cluster, as
+        "leasehold setup --cluster" does. Run it as root on one host. All others follow
+        within seconds, and guests keep running.
 
         forget: this host leaves its cluster, and accepts any store afterwards. It
         must have no guest with a disk that other hosts may reach. After the loss of a storage,
@@ -52,8 +51,8 @@ import picocli.CommandLine.Parameters;
         """,
     footer =
         """
-          leasehold stores convert --to leasehold
-              From now on an outage of the storage stops no guest.
+          leasehold stores convert --to sanlock
+              Before the hosts go back to sanlock's daemon.
         """)
 public final class StoresCommand extends Subcommand {
 
@@ -81,7 +80,11 @@ public final class StoresCommand extends Subcommand {
       return forget(terminal);
     }
     LeaseholdConfig config = configuration.read().config();
-    convertVisibly(config, targetFormat.orElseThrow(), terminal);
+    StoreFormat format = targetFormat.orElseThrow();
+    if (format == StoreFormat.LEASEHOLD) {
+      Configuration.requireCluster(config, OutageText.CONVERT);
+    }
+    convertVisibly(config, format, terminal);
     return ExitCode.OK.number();
   }
 

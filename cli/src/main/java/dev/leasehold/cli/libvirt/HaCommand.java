@@ -10,7 +10,6 @@ import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.Table;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.config.RestartPolicy.Scope;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
@@ -82,6 +81,7 @@ public final class HaCommand extends Subcommand {
       throw new UsageException(
           "--apart needs a GUEST, and a group whose name has only letters, digits and ._-");
     }
+    Configuration.requireCluster(config, "leasehold ha");
     GuestStore store = GuestStores.writable(config);
     try {
       if (subject.isEmpty()) {
@@ -143,9 +143,6 @@ public final class HaCommand extends Subcommand {
               : "Guest %s is kept apart from the other guests of the group %s.\n"
                   .formatted(name, group.get()));
     }
-    if (choice.orElse(false) && SettingsCommand.restartGuests(config) == Scope.NONE) {
-      SettingsCommand.set(config, Key.RESTART_GUESTS, "chosen", terminal);
-    }
     VisibleEffect.await(config.diskLeaseDir(), terminal);
     if (switches) {
       String state =
@@ -194,7 +191,7 @@ public final class HaCommand extends Subcommand {
     if (known.isEmpty()) {
       throw new Failure(
           ExitCode.NO_INPUT,
-          ("there is no guest %s on this host, and none of that name has run with HA in the"
+          ("there is no guest %s on this host, and none of that name has run in the"
                   + " cluster%nRun this on a host where \"virsh list --all\" shows it.")
               .formatted(Printable.line(name)));
     }

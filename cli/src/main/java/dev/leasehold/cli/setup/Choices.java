@@ -15,52 +15,32 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * What the command line says about the optional parts of the setup.
+ * The options of a setup, with the source of the cluster key that they or a person have named.
  *
- * @param outages OFF if a new lockspace is to have sanlock's format
  * @param key the cluster key from a file
  * @param join the host from which ssh fetches the key
- * @param isAttended whether a person confirms the plan
  */
-record Choices(
-    Choice ha,
-    Choice outages,
-    Choice watchdog,
-    Choice port,
-    Choice lockRecovery,
-    Choice ssh,
-    Optional<ClusterKey> key,
-    Optional<String> join,
-    boolean isAttended) {
-
-  /** What the options say about one part. */
-  enum Choice {
-    ON,
-    OFF,
-    /** No option names the part. */
-    DEFAULT;
-
-    /** Whether the part is wanted on this site. */
-    boolean isWanted(SiteSurvey site) {
-      return this == ON || (this == DEFAULT && site.hasDefaults());
-    }
-  }
+record Choices(SetupOptions options, Optional<ClusterKey> key, Optional<String> join) {
 
   static Choices of(SetupOptions options) throws Failure {
     Optional<String> keyFile = options.keyFile;
-    return new Choices(
-            choice("ha", options.ha, "no-ha", options.noHa),
-            choice(
-                "survive-outages", options.surviveOutages, "sanlock-format", options.sanlockFormat),
-            choice("watchdog", options.watchdog, "no-watchdog", options.noWatchdog),
-            choice("open-port", options.openPort, "no-open-port", options.noOpenPort),
-            choice(
-                "lock-recovery", options.lockRecovery, "no-lock-recovery", options.noLockRecovery),
-            choice("ssh", options.ssh, "no-ssh", options.noSsh),
-            keyFile.isEmpty() ? Optional.empty() : Optional.of(keyIn(keyFile.get())),
-            Optional.empty(),
-            !options.yes)
-        .joining(options.join);
+    if (options.locksOnly && (options.cluster || keyFile.isPresent() || options.join.isPresent())) {
+      throw new UsageException(
+          "--locks-only contradicts --cluster, --join and --key-file, which are for a cluster");
+    }
+    Optional<ClusterKey> key =
+        keyFile.isEmpty() ? Optional.empty() : Optional.of(keyIn(keyFile.get()));
+    return new Choices(options, key, Optional.empty()).joining(options.join);
+  }
+
+  /** Whether a person confirms the plan. */
+  boolean isAttended() {
+    return !options.yes;
+  }
+
+  /** Whether the key of an existing cluster is given, or a host that has it. */
+  boolean namesKey() {
+    return key.isPresent() || join.isPresent();
   }
 
   /** Returns these choices with the host that a person has named. */
@@ -70,19 +50,7 @@ record Choices(
           "\"%s\" is neither the name nor the address of a host"
               .formatted(Printable.line(host.get())));
     }
-    return new Choices(ha, outages, watchdog, port, lockRecovery, ssh, key, host, isAttended);
-  }
-
-  private static Choice choice(String on, boolean isOn, String off, boolean isOff)
-      throws UsageException {
-    if (isOn && isOff) {
-      throw new UsageException(
-          "--%s and --%s contradict each other; give one of them".formatted(on, off));
-    }
-    if (isOn) {
-      return Choice.ON;
-    }
-    return isOff ? Choice.OFF : Choice.DEFAULT;
+    return new Choices(options, key, host);
   }
 
   private static ClusterKey keyIn(String file) throws Failure {

@@ -39,7 +39,7 @@ final class FirewallPart {
             .listen()
             .map(it -> it.replaceFirst(".*:", ""))
             .filter(it -> it.matches("[0-9]+"));
-    if (port.isEmpty() || choices.port() == Choices.Choice.OFF) {
+    if (port.isEmpty() || choices.options().noOpenPort) {
       return;
     }
     SetupHost machine = site.machine();
@@ -50,15 +50,9 @@ final class FirewallPart {
     }
     String firewalls =
         rules.stream().map(Rule::firewall).distinct().collect(Collectors.joining(" and "));
-    if (choices.port().isWanted(site)) {
-      plan.step(
-          "UDP port %s is opened for all senders, in %s".formatted(port.get(), firewalls),
-          _ -> add(rules, machine));
-    } else {
-      plan.note(
-          "UDP port %s, which the hosts need to survive outages and to detect split storage, is closed in %s. To open it, add --open-port."
-              .formatted(port.get(), firewalls));
-    }
+    plan.step(
+        "UDP port %s is opened for all senders, in %s".formatted(port.get(), firewalls),
+        _ -> add(rules, machine));
   }
 
   /**

@@ -8,13 +8,14 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
+import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.storage.Reason;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Consumer;
 
 /**
  * Plans how this host gets the cluster key: it creates it, reads it from a file, or fetches it from
@@ -25,6 +26,8 @@ import java.util.function.Consumer;
  * against mistakes only.
  */
 final class KeyPart {
+  private static final String MISSING = "this host lacks the cluster key. ";
+
   private KeyPart() {}
 
   static void addTo(Plan plan, SiteSurvey site, Choices choices) throws Failure {
@@ -40,7 +43,13 @@ final class KeyPart {
         requireSame(choices.key().get(), file);
       }
       noteForeignKey(plan, site);
-    } else if (choices.key().isPresent()) {
+      // A daemon creates that id when it first starts as a member. The key may have come later.
+      if (!ThisMachine.hasId(site.machine().state())) {
+        plan.restartDaemon();
+      }
+      return;
+    }
+    if (choices.key().isPresent()) {
       ClusterKey key = choices.key().get();
       Optional<String> mismatch = mismatch(key, site);
       if (mismatch.isPresent()) {
@@ -52,18 +61,38 @@ final class KeyPart {
       plan.step(
           "the cluster key is taken from --key-file (" + file + ")",
           _ -> KeyCommand.write(key, file));
-    } else if (fetches(site, choices)) {
-      addFetch(plan, site, choices);
-    } else if (site.isFounder() || isAlone(site, choices)) {
-      plan.step(
-          "a cluster key is created (" + file + ")",
-          _ -> KeyCommand.write(ClusterKey.generate(), file));
-
+    } else if (createsKey(site, choices)) {
+      plan.step("a cluster key is created (" + file + ")", _ -> create(plan, site));
+    } else if (choices.join().isPresent()) {
+      addFetch(plan, site, choices.join().get(), choices.isAttended());
     } else {
-      plan.note(
-          "for high availability, and to survive outages, this host needs the cluster key: "
-              + ClusterKey.FETCH);
+      plan.addManualStep(
+          MISSING
+              + "Run this again with --join HOST, which names a host of the cluster, or with"
+              + " --key-file"
+              + (site.keyIds().isEmpty() ? " (if no host has a key: leasehold key new)" : ""));
+      return;
     }
+    plan.restartDaemon(); // A daemon chooses its mode when it starts.
+  }
+
+  /** Whether this host is the first one of its cluster, and so creates the key if it has none. */
+  static boolean createsKey(SiteSurvey site, Choices choices) {
+    return site.isFounder()
+        || (choices.options().cluster && !choices.namesKey() && !site.hasKeyElsewhere());
+  }
+
+  private static void create(Plan plan, SiteSurvey site) throws Failure, IOException {
+    if (!site.isFounder()) {
+      // Another host may have created a key while the plan waited for its confirmation.
+      if (SiteSurvey.read(site.machine(), site.files(), site.store()).hasKeyElsewhere()) {
+        plan.abandon();
+        return;
+      }
+      // The other hosts obey the unsealed settings, which this host would refuse with a key.
+      site.takeSettings();
+    }
+    KeyCommand.write(ClusterKey.generate(), site.machine().keyFile());
   }
 
   /**
@@ -71,24 +100,11 @@ final class KeyPart {
    * several hosts are set up at the same time.
    */
   static boolean hasNobodyToAskYet(SiteSurvey site, Choices choices) {
-    return site.hasDefaults()
+    return site.hasKeyElsewhere()
         && !site.isFounder()
         && site.others().isEmpty()
         && choices.key().isEmpty()
         && !ClusterKey.exists(site.machine().keyFile());
-  }
-
-  /**
-   * Whether this host is to create the key of an existing lockspace: no other host can have one,
-   * and either HA is asked for or the lockspace was never used. A cluster with the defaults has got
-   * its key from the host that has created it.
-   */
-  private static boolean isAlone(SiteSurvey site, Choices choices) {
-    boolean isUnused = site.lockspace().filter(SiteSurvey::isUnused).isPresent();
-    return !site.hasDefaults()
-        && site.keyIds().isEmpty()
-        && site.others().isEmpty()
-        && (isUnused || choices.ha() == Choices.Choice.ON);
   }
 
   private static void requireSame(ClusterKey given, Path file) throws Failure {
@@ -128,63 +144,31 @@ final class KeyPart {
                 .formatted(key.ids().getFirst(), site.store().path(), site.keyIds().getFirst()));
   }
 
-  /** Whether this host is to have HA or to survive outages. Disk leases need no key. */
-  private static boolean needsKey(SiteSurvey site, Choices choices) {
-    boolean wantsHa =
-        switch (choices.ha()) {
-          case ON -> true;
-          case OFF -> false;
-          case DEFAULT ->
-              !site.config().restarts().optsOut()
-                  && (site.settings().switchesHaOn() || site.config().restarts().isOn());
-        };
-    return wantsHa
-        || choices.outages() == Choices.Choice.ON
-        || site.lockspace().filter(it -> it.first().hasLeaseholdFormat()).isPresent();
-  }
-
-  private static void addFetch(Plan plan, SiteSurvey site, Choices choices) {
-    Consumer<String> tell =
-        needsKey(site, choices) || choices.join().isPresent() ? plan::addManualStep : plan::note;
-    String missing = "this host lacks the cluster key, which HA and surviving outages need. ";
-    if (choices.join().isEmpty()) {
-      tell.accept(
-          missing
-              + "Run this again with --join HOST, which names a host of the cluster, or with"
-              + " --key-file"
-              + (site.others().isEmpty() && site.keyIds().isEmpty()
-                  ? " (if no host has a key: leasehold key new)"
-                  : ""));
-      return;
-    }
-    String host = choices.join().get();
+  private static void addFetch(Plan plan, SiteSurvey site, String host, boolean isAttended) {
     plan.step(
         "the cluster key is fetched with ssh from " + host,
         terminal -> {
           terminal.endProgress(); // ssh may ask for a password.
-          Optional<ClusterKey> key = fetch(site, host, choices.isAttended(), terminal);
+          Optional<ClusterKey> key = fetch(site, host, isAttended, terminal);
           Optional<String> mismatch = key.flatMap(it -> mismatch(it, site));
           mismatch.ifPresent(
               it -> terminal.printError(host + " " + it + ", so its key was not taken"));
           if (key.isPresent() && mismatch.isEmpty()) {
             KeyCommand.write(key.get(), site.machine().keyFile());
           } else {
-            tell.accept(
-                missing
+            plan.addManualStep(
+                MISSING
                     + "Carry it from a machine that can log in to both hosts, and then repeat this setup: ssh root@%s leasehold key export | ssh root@%s leasehold key import"
                         .formatted(host, site.machine().name()));
           }
         });
   }
 
-  /** Whether this host is to get the key from another host. */
+  /** Whether this member is to get the key from another host. */
   static boolean fetches(SiteSurvey site, Choices choices) {
     return !ClusterKey.exists(site.machine().keyFile())
         && choices.key().isEmpty()
-        && !site.isFounder()
-        && (choices.join().isPresent()
-            || (!isAlone(site, choices)
-                && (site.hasDefaults() || choices.ha() == Choices.Choice.ON)));
+        && !createsKey(site, choices);
   }
 
   private static Optional<ClusterKey> fetch(

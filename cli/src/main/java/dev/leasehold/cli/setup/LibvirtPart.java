@@ -216,10 +216,9 @@ record LibvirtPart(HostPrograms programs) {
     }
   }
 
-  /** Adds the steps that undo {@link #addTo}, and the line that keeps a host out of HA. */
+  /** Adds the steps that undo {@link #addTo}. */
   void addRemovalTo(Plan plan, SetupHost machine) throws Failure {
-    for (ConfLine line :
-        List.of(MANAGER, DIRECTORY, HaPart.optOut(machine), LocalPart.line(machine))) {
+    for (ConfLine line : List.of(MANAGER, DIRECTORY, LocalPart.line(machine))) {
       if (line.isOurs()) {
         plan.step(line.key() + " is in " + line.file() + " as before", _ -> line.restore());
       }

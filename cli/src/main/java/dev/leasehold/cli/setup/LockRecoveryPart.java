@@ -25,14 +25,16 @@ final class LockRecoveryPart {
   static void addTo(Plan plan, SiteSurvey site, Choices choices) {
     SetupHost machine = site.machine();
     Path parameter = machine.file(OutageCheck.RECOVER_LOST_LOCKS);
-    if (choices.lockRecovery() == Choices.Choice.OFF
+    if (choices.options().noLockRecovery
         || !OutageCheck.losesLocks(machine.root(), site.store().path())) {
       return;
     }
-    String risk = "guests on NFS 4 can get I/O errors after an outage. ";
     if (!Files.isWritable(parameter)) {
-      plan.note(risk + "Set " + OutageCheck.RECOVER_LOST_LOCKS + ", which is read-only here.");
-    } else if (choices.lockRecovery().isWanted(site) || choices.outages() == Choices.Choice.ON) {
+      plan.note(
+          "guests on NFS 4 can get I/O errors after an outage. Set "
+              + OutageCheck.RECOVER_LOST_LOCKS
+              + ", which is read-only here.");
+    } else {
       plan.step(
           "the NFS client takes lost file locks again after an outage, for all programs"
               + " (recover_lost_locks in %s)".formatted(FILE),
@@ -41,8 +43,6 @@ final class LockRecoveryPart {
             AtomicFile.replace(machine.file(FILE), TEXT.getBytes(StandardCharsets.UTF_8), 0644);
             Files.writeString(parameter, "Y");
           });
-    } else {
-      plan.note(risk + "To prevent that, add --lock-recovery.");
     }
   }
 

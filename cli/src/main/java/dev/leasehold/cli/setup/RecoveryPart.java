@@ -5,6 +5,7 @@ import dev.leasehold.cluster.Recovery;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.Mode;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -72,7 +73,7 @@ final class RecoveryPart {
    * @param isDaemonHealthy whether this host's daemon runs, and nothing keeps it from the store
    * @return false if the setup is to end here, after a dry run or a no
    */
-  boolean run(Choices choices, boolean isDaemonHealthy) throws Failure {
+  boolean run(boolean isDaemonHealthy) throws Failure {
     try {
       Optional<HostRecovery.Damage> damage = recovery.diagnose(isDaemonHealthy);
       if (damage.isEmpty()) {
@@ -82,7 +83,7 @@ final class RecoveryPart {
       terminal.print("The lease store %s %s.\n".formatted(store.path(), damage.get().cause()));
       Path scratch = Files.createTempDirectory("leasehold-recovery");
       try {
-        return recover(damage.get(), choices, scratch);
+        return recover(damage.get(), scratch);
       } finally {
         FileTree.remove(scratch);
       }
@@ -139,7 +140,7 @@ final class RecoveryPart {
     }
   }
 
-  private boolean recover(HostRecovery.Damage damage, Choices choices, Path scratch)
+  private boolean recover(HostRecovery.Damage damage, Path scratch)
       throws Failure, IOException, LeaseException, LeaseFailure, StorageException {
     requireNoGuest();
     HostRecovery.Steps steps = recovery.plan(damage, options.off, scratch);
@@ -154,7 +155,7 @@ final class RecoveryPart {
       if (damage.begun().isEmpty()) {
         requireNoLiveHost();
         if (!store.hasLockspace()) {
-          createLockspace(steps.cluster(), choices);
+          createLockspace(steps.cluster());
         }
       }
       stillAwaited = Optional.of(recovery.carryOut(steps, terminal::printError));
@@ -271,19 +272,16 @@ final class RecoveryPart {
     }
   }
 
-  private void createLockspace(UUID cluster, Choices choices)
+  private void createLockspace(UUID cluster)
       throws IOException, LeaseException, LeaseFailure, StorageException {
     LeaseholdConfig config = files.config();
+    boolean isCluster = Mode.of(config, machine.keyFile()) == Mode.CLUSTER;
     boolean survivesOutages =
-        choices.outages() != Choices.Choice.OFF
-            && recovery.known().hadLeaseholdFormat().orElse(!machine.usesPlugin());
+        recovery.known().hadLeaseholdFormat().orElse(isCluster && !machine.usesPlugin());
     Recovery.createLockspace(
         store,
         new LeaseStore.FirstLockspace(
             cluster, config.ioTimeout(), survivesOutages, machine.daemonUser()),
         config);
-    if (survivesOutages) {
-      SiteSurvey.mark(store);
-    }
   }
 }

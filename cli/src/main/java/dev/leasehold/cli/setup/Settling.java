@@ -32,6 +32,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
@@ -85,7 +86,8 @@ record Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
       terminal.progress("waiting until the daemon has seen that libvirt asks for leases");
       await(TIMEOUT, daemon -> daemon.problems(ProblemKind.LIBVIRT_UNPROTECTED).isEmpty());
     }
-    if (joined && !plan.isEmpty() && plan.toDo().isEmpty()) {
+    boolean isMember = Configuration.isMember(config);
+    if (isMember && joined && !plan.isEmpty() && plan.toDo().isEmpty()) {
       terminal.progress("waiting until HA is in effect, and the other hosts have answered");
       // A host is named as a witness once it was seen to renew, which takes two renewals.
       await(
@@ -112,9 +114,11 @@ record Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
     if (!status.isOk() || (joined && plan.toDo().isEmpty())) {
       terminal.print((status.out() + status.err()).lines().findFirst().orElse("") + "\n");
     }
-    printToDo(plan.toDo().isEmpty() ? missingForHa() : plan.toDo(), terminal);
+    printToDo(plan.toDo().isEmpty() ? missingForHa(config) : plan.toDo(), terminal);
     List<Problem> connections =
-        FailoverInquiry.tryConnections(leases, Configuration.readUsual().config(), terminal);
+        isMember
+            ? FailoverInquiry.tryConnections(leases, Configuration.readUsual().config(), terminal)
+            : List.of();
     printToDo(connections.stream().map(it -> it.cause() + "; " + it.remedy()).toList(), terminal);
     boolean isSetUp = joined && status.code() == ExitCode.NO.number() && areOnlyGuestsDown();
     int code = isSetUp ? ExitCode.OK.number() : status.code();
@@ -159,13 +163,10 @@ record Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
     lines.forEach(line -> terminal.print("Still to do: " + Printable.line(line) + "\n"));
   }
 
-  private List<String> missingForHa() throws Failure {
-    LeaseholdConfig config = Configuration.readUsual().config();
-    return config.restarts().optsOut() && HaPart.optOut(machine).isOurs()
-        ? List.of()
-        : FailoverInquiry.missingHere(leases, config).stream()
-            .map(it -> it.remedy().isEmpty() ? it.cause() : it.cause() + "; " + it.remedy())
-            .toList();
+  private List<String> missingForHa(LeaseholdConfig config) {
+    return FailoverInquiry.missingHere(leases, config).stream()
+        .map(it -> it.remedy().isEmpty() ? it.cause() : it.cause() + "; " + it.remedy())
+        .toList();
   }
 
   /** The daemon reports guests without leases only periodically, so the leases are checked, too. */
@@ -180,10 +181,7 @@ record Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
       LeaseStore store = leases.store();
       long own = daemon.here().orElseThrow().hostId();
       boolean hasKey = ClusterKey.exists(machine.keyFile());
-      boolean wantsHa =
-          hasKey
-              && !config.restarts().optsOut()
-              && ClusterSettings.read(store.records()).switchesHaOn();
+      boolean wantsHa = hasKey && ClusterSettings.read(store.records()).switchesHaOn();
       if (wantsHa
           && (HostRecord.read(store.records(), own).filter(HostRecord::hasFailover).isEmpty()
               || isUnfit(daemon))) {
@@ -194,9 +192,10 @@ record Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
       if (!lockspace.first().hasLeaseholdFormat() || config.outages().tolerance().isZero()) {
         return true;
       }
-      boolean hasOthers =
-          lockspace.members().stream().anyMatch(it -> it.ownerId() != own && isDaemon(it));
-      return (hasOthers && !hasKey)
+      List<LeaderRecord> others =
+          lockspace.members().stream().filter(it -> it.ownerId() != own && isDaemon(it)).toList();
+      boolean hasOthers = !others.isEmpty();
+      return (hasOthers && !(hasKey && haveKeys(others)))
           || daemon.reportIfAnswered().flatMap(DaemonReport::report).stream()
               .flatMap(report -> report.outages().stream())
               .anyMatch(
@@ -204,6 +203,17 @@ record Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
     } catch (IOException | LeaseException e) {
       return true; // The status reports that the store cannot be read.
     }
+  }
+
+  /** While a site becomes a cluster, the hosts that still have only locks promise nothing. */
+  private boolean haveKeys(List<LeaderRecord> members) throws IOException {
+    for (LeaderRecord member : members) {
+      Optional<HostRecord> record = HostRecord.readFor(leases.store().records(), member);
+      if (record.filter(it -> it.facts().keys().isEmpty()).isPresent()) {
+        return false;
+      }
+    }
+    return true;
   }
 
   /** Whether this host and all other members that have ssh keys for migrations admit each other. */

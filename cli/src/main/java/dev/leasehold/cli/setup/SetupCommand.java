@@ -9,6 +9,7 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Severity;
+import dev.leasehold.cluster.host.Mode;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -53,13 +54,13 @@ import picocli.CommandLine.Parameters;
         it takes a block device that all hosts see. One that is all zero is formatted;
         one that holds anything else than leases is refused.
 
-        A new cluster gets disk leases and high availability (HA), and its guests
-        survive an outage of the storage. Each of its hosts gets the cluster key, with
-        ssh from another host, a watchdog, an open UDP port, and ssh keys for
-        migrations. Options turn each part off.
+        A new store becomes a cluster: its guests get disk leases and high availability
+        (HA), and survive an outage of the storage. Each host gets the cluster key,
+        with ssh from another host, a watchdog, an open UDP port, and ssh keys for
+        migrations. With --locks-only a host gets only disk leases and a watchdog.
 
-        A cluster that an older version or sanlock has created gets only disk leases.
-        The command names what it lacks, and adds the parts that options ask for.
+        A host that joins an existing store takes the mode of that store. A site that
+        has only locks becomes a cluster with --cluster.
 
         If the storage was replaced, restored or rolled back, the command says so, and
         recovers the cluster. Run it on each host, one after the other.
@@ -79,8 +80,8 @@ import picocli.CommandLine.Parameters;
               Sets the first host up.
           leasehold setup /mnt/share/leases --join kvm1
               Sets a further host up.
-          leasehold setup --ha --watchdog /mnt/share/leases
-              Adds HA and a watchdog on a site that an older version has set up.
+          leasehold setup --cluster /mnt/share/leases
+              Makes a cluster of a site that has only locks.
           leasehold setup --yes --accept shared /srv/leases
               Sets up a host that shares its disks with no other one.
         """)
@@ -121,7 +122,7 @@ public final class SetupCommand extends Subcommand {
     SetupHost machine = machine(config.hostName().orElseGet(HostName::current), daemonUser());
     Settling settling = new Settling(machine, leases, terminal);
     RecoveryPart recovery = new RecoveryPart(machine, files, store, options, terminal);
-    if (!recovery.run(choices, settling.isRunningWithoutObstacle())) {
+    if (!recovery.run(settling.isRunningWithoutObstacle())) {
       return ExitCode.NO.number();
     }
     LibvirtPart.requireTogether(config, Path.of(leases.path()), terminal);
@@ -137,12 +138,18 @@ public final class SetupCommand extends Subcommand {
             config.localDisks(),
             question -> asks ? terminal.ask(question) : Optional.empty());
     SiteSurvey site = SiteSurvey.read(machine, files, store);
-    if (!options.dryRun && KeyPart.hasNobodyToAskYet(site, choices)) {
+    if (!options.dryRun
+        && ModePart.choose(site, choices) == Mode.CLUSTER
+        && KeyPart.hasNobodyToAskYet(site, choices)) {
       site = settling.awaitFounder(site);
     }
     while (true) {
+      Mode mode = ModePart.choose(site, choices);
       // The question comes before the list of hosts, whose names may be forged.
-      if (asks && choices.join().isEmpty() && KeyPart.fetches(site, choices)) {
+      if (asks
+          && mode == Mode.CLUSTER
+          && choices.join().isEmpty()
+          && KeyPart.fetches(site, choices)) {
         choices =
             choices.joining(
                 terminal
@@ -151,11 +158,11 @@ public final class SetupCommand extends Subcommand {
                     .filter(it -> !it.isEmpty()));
       }
       printHosts(leases, terminal);
-      Plan plan = planOfParts(site, choices, preparation);
+      Plan plan = planOfParts(site, choices, mode, preparation);
       LocalPart.addTo(plan, site, local, proposed);
       new LibvirtPart(programs).addTo(plan, site, host, leases);
       PoolPart.addTo(plan, machine, store.path(), options.pool, !options.yes, PoolPart::sharingOf);
-      noteStorage(plan, site, choices, host);
+      noteStorage(plan, site, StorePart.getsLeaseholdFormat(site, choices, mode), host);
       terminal.print(plan.isEmpty() && recovery.stillAwaited().isPresent() ? "" : plan.text());
       if (options.dryRun) {
         Settling.printToDo(plan.toDo(), terminal);
@@ -178,15 +185,22 @@ public final class SetupCommand extends Subcommand {
    *
    * @param preparation what has to be done to the storage first, in words; empty if nothing
    */
-  static Plan planOfParts(SiteSurvey site, Choices choices, Optional<String> preparation)
+  static Plan planOfParts(SiteSurvey site, Choices choices, Mode mode, Optional<String> preparation)
       throws Failure {
     Plan plan = new Plan();
-    StorePart.addTo(plan, site, choices, preparation);
+    StorePart.addTo(plan, site, choices, mode, preparation);
+    HaPart.addRemovalTo(plan, site.machine());
+    WatchdogPart.addTo(plan, site, choices);
+    if (mode == Mode.LOCKS_ONLY) {
+      ModePart.noteLocksOnly(plan, site, choices);
+      return plan;
+    }
     KeyPart.addTo(plan, site, choices);
     HaPart.addTo(plan, site, choices);
-    WatchdogPart.addTo(plan, site, choices);
     FirewallPart.addTo(plan, site, choices);
-    LockRecoveryPart.addTo(plan, site, choices);
+    if (StorePart.getsLeaseholdFormat(site, choices, mode)) {
+      LockRecoveryPart.addTo(plan, site, choices);
+    }
     SshPart.addTo(plan, site, choices);
     if (site.isFounder()) {
       plan.step("", _ -> site.endFounding());
@@ -211,11 +225,11 @@ public final class SetupCommand extends Subcommand {
   }
 
   private static void noteStorage(
-      Plan plan, SiteSurvey site, Choices choices, HostEnvironment host) {
+      Plan plan, SiteSurvey site, boolean survivesOutages, HostEnvironment host) {
     String store = site.store().path();
     List<Problem> found = new ArrayList<>(LocalDirectoriesCheck.of(host, site.config(), store));
     found.removeIf(it -> it.severity() == Severity.NOTICE);
-    if (choices.outages().isWanted(site)) {
+    if (survivesOutages) {
       CheckResult.problems(OutageCheck.of(host, site.config(), store)).stream()
           .filter(it -> !OutageCheck.isLostLocksWarning(it))
           .forEach(found::add);
@@ -232,6 +246,7 @@ public final class SetupCommand extends Subcommand {
     SetupHost machine = machine(HostName.current(), OptionalInt.empty());
     Plan plan = new Plan();
     new LibvirtPart(programs).addRemovalTo(plan, machine);
+    HaPart.addRemovalTo(plan, machine);
     WatchdogPart.addRemovalTo(plan, machine);
     FirewallPart.addRemovalTo(plan, machine);
     LockRecoveryPart.addRemovalTo(plan, machine);

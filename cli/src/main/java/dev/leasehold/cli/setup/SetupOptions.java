@@ -15,51 +15,27 @@ final class SetupOptions {
   boolean dryRun;
 
   @Option(
-      names = "--ha",
-      description = "Give all guests high availability (HA), and get the cluster key.")
-  boolean ha;
-
-  @Option(
-      names = "--no-ha",
-      description = "Leave HA off. If the cluster has HA, keep this host out of it.")
-  boolean noHa;
-
-  @Option(
-      names = "--survive-outages",
+      names = "--locks-only",
       description =
-          "Give the store Leasehold's format, also one that exists: guests outlive an outage of the"
-              + " storage, and hosts with sanlock's daemon cannot join.")
-  boolean surviveOutages;
+          "Give this host only disk leases and a watchdog. A new store gets sanlock's format, so"
+              + " hosts with sanlock's daemon can join it.")
+  boolean locksOnly;
 
   @Option(
-      names = "--sanlock-format",
+      names = "--cluster",
       description =
-          "Create a lockspace that hosts with sanlock's daemon can join. An outage of the storage"
-              + " then stops the guests.")
-  boolean sanlockFormat;
-
-  @Option(
-      names = "--watchdog",
-      description = "Load softdog, now and at boot, unless there is another watchdog.")
-  boolean watchdog;
+          "Make a cluster of a site that has only locks, or add what a member lacks. Run it on one"
+              + " host after the other. No host may run sanlock's daemon.")
+  boolean cluster;
 
   @Option(names = "--no-watchdog", description = "Load no watchdog driver.")
   boolean noWatchdog;
 
-  @Option(names = "--open-port", description = "Open the daemon's UDP port in firewalld or ufw.")
-  boolean openPort;
-
   @Option(names = "--no-open-port", description = "Leave the firewall alone.")
   boolean noOpenPort;
 
-  @Option(names = "--lock-recovery", description = "Let the NFS client take lost file locks again.")
-  boolean lockRecovery;
-
   @Option(names = "--no-lock-recovery", description = "Leave the NFS client alone.")
   boolean noLockRecovery;
-
-  @Option(names = "--ssh", description = "Exchange ssh keys for migrations with the other hosts.")
-  boolean ssh;
 
   @Option(names = "--no-ssh", description = "Use only root's own ssh keys.")
   boolean noSsh;

@@ -9,8 +9,8 @@ import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.Mode;
 import dev.leasehold.cluster.key.SealedSettings;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
@@ -31,15 +31,15 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * The cluster that this host is to belong to, as the setup finds it. Whoever can write to the store
- * can forge all that is read there. So the setup switches HA on by default only if {@code
- * isFounder}, which rests on this host's own disk or on a missing lockspace.
+ * The site that this host is to belong to, as the setup finds it. Whoever can write to the store
+ * can forge all that is read there. So nothing in the store makes the setup switch HA on, create a
+ * key or convert the store: that takes {@code --cluster}, or {@code isFounder}, which rests on this
+ * host's own disk or on a missing lockspace.
  *
  * @param files this host's configuration
  * @param lockspace empty if the store has none yet
- * @param isFounder whether this host creates the cluster, or has begun to and was interrupted
- * @param hasDefaults whether hosts get the optional parts without an option. That is false for a
- *     cluster that an older version, a daemon or sanlock has created
+ * @param isFounder whether this host creates the store, or has begun to create a cluster there and
+ *     was interrupted
  * @param settings the cluster's settings
  * @param others the records of the other hosts, those of present members first
  * @param keyIds the ids of the keys with which the store's records claim to be sealed
@@ -50,15 +50,9 @@ record SiteSurvey(
     LeaseStore store,
     Optional<LockspaceSnapshot> lockspace,
     boolean isFounder,
-    boolean hasDefaults,
     ClusterSettings settings,
     List<HostRecord> others,
     List<String> keyIds) {
-  /** The record in the store of a cluster that {@link #hasDefaults}. */
-  private static final String DEFAULTS = "setup";
-
-  private static final RecordKind DEFAULTS_KIND = new RecordKind(DEFAULTS, 1);
-
   /** The note of a host that has not finished creating a cluster, with that cluster's identity. */
   private static final String FOUNDING = "founding";
 
@@ -77,15 +71,7 @@ record SiteSurvey(
       if (lockspace.isEmpty()) {
         known.requireNew();
         return new SiteSurvey(
-            machine,
-            files,
-            store,
-            lockspace,
-            true,
-            !movesOlderSite(machine, files, store),
-            ClusterSettings.NONE,
-            List.of(),
-            List.of());
+            machine, files, store, lockspace, true, ClusterSettings.NONE, List.of(), List.of());
       }
       known.requireSame(lockspace.get().identity());
       Optional<Fields> founding = machine.notes().read(FOUNDING, FOUNDING_KIND);
@@ -98,9 +84,6 @@ record SiteSurvey(
           store,
           lockspace,
           isFounder,
-          isFounder
-              ? founding.get().get("defaults", Boolean::parseBoolean)
-              : isMarked(store) || isBeingCreated(lockspace.get()),
           ClusterSettings.read(store.records()),
           others(machine, store, lockspace.get()),
           isFounder ? List.of() : claimedKeyIds(machine, files.config(), store));
@@ -115,33 +98,38 @@ record SiteSurvey(
     }
   }
 
-  /** Whether this host comes from another store whose cluster does not have the defaults. */
-  private static boolean movesOlderSite(SetupHost machine, ConfigFiles files, LeaseStore store) {
-    StoreAddress former = files.config().store();
-    return files.place(Key.DISK_LEASE_DIR).isPresent()
-        && !former.path().equals(store.path())
-        && !isMarked(LeaseStore.at(machine.system(), former));
+  /**
+   * Whether this host belongs to a cluster. The copy of the settings counts too, because it takes
+   * effect as soon as the configuration names this store.
+   */
+  boolean isMember() {
+    return Mode.of(config(), machine.keyFile()) == Mode.CLUSTER || settingsCopy().switchesHaOn();
   }
 
-  /** Whether no host has ever joined the lockspace. */
-  static boolean isUnused(LockspaceSnapshot lockspace) {
-    return lockspace.first().ownerId() == 0 && lockspace.members().isEmpty();
+  /** Whether this host's configuration names another store so far. */
+  boolean isMoving() {
+    return files.place(Key.DISK_LEASE_DIR).isPresent() && !isConfigured();
+  }
+
+  boolean hasLeaseholdFormat() {
+    return lockspace.filter(it -> it.first().hasLeaseholdFormat()).isPresent();
+  }
+
+  /** Whether the store appears to belong to a cluster. */
+  boolean isCluster() {
+    return hasLeaseholdFormat() || hasKeyElsewhere();
   }
 
   /**
-   * Whether a setup has created the lockspace, and has yet to {@link #mark} the store. Nothing else
-   * creates a lockspace in Leasehold's format.
+   * Whether another host appears to have the cluster key, or is about to create it. Only a setup
+   * creates a lockspace in Leasehold's format, and it creates the key before its host joins.
    */
-  private static boolean isBeingCreated(LockspaceSnapshot lockspace) {
-    return isUnused(lockspace) && lockspace.first().hasLeaseholdFormat();
-  }
-
-  private static boolean isMarked(LeaseStore store) {
-    try {
-      return store.records().read(DEFAULTS, DEFAULTS_KIND).isPresent();
-    } catch (IOException e) {
-      return false; // Without the record, the setup changes less, and names what it leaves out.
-    }
+  boolean hasKeyElsewhere() {
+    boolean isUnused =
+        lockspace.filter(it -> it.first().ownerId() == 0 && it.members().isEmpty()).isPresent();
+    return (isUnused && hasLeaseholdFormat())
+        || !keyIds.isEmpty()
+        || others.stream().anyMatch(host -> !host.facts().keys().isEmpty());
   }
 
   private static List<HostRecord> others(
@@ -192,19 +180,8 @@ record SiteSurvey(
 
   /** Notes on this host's disk that it is about to create the cluster with this identity. */
   void beginFounding(UUID identity) throws IOException {
-    Fields note = new Fields().put("identity", identity).put("defaults", hasDefaults);
+    Fields note = new Fields().put("identity", identity);
     machine.notes().replace(FOUNDING, FOUNDING_KIND.encode(note));
-  }
-
-  /** Lets the hosts that are set up later know whether the cluster has the defaults. */
-  void mark() throws IOException {
-    if (hasDefaults) {
-      mark(store);
-    }
-  }
-
-  static void mark(LeaseStore store) throws IOException {
-    store.records().replace(DEFAULTS, DEFAULTS_KIND.encode(new Fields()));
   }
 
   void endFounding() throws IOException {

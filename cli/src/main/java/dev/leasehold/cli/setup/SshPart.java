@@ -17,7 +17,7 @@ final class SshPart {
   static void addTo(Plan plan, SiteSurvey site, Choices choices) throws Failure {
     SetupHost machine = site.machine();
     MaintenanceSettings settings = site.config().maintenance();
-    if (choices.ssh() == Choices.Choice.OFF) {
+    if (choices.options().noSsh) {
       if (line(machine).isOurs()) {
         addRemovalTo(plan, machine);
         plan.restartDaemon();
@@ -25,42 +25,30 @@ final class SshPart {
       return;
     }
     // Playbooks repeat the setup, which must not open a host that was set up without these keys.
-    boolean isAsked = choices.ssh() == Choices.Choice.ON;
-    boolean isDefault = site.hasDefaults() && (site.isFounder() || !site.isConfigured());
-    if (settings.usesOurSsh() || !(isAsked || isDefault)) {
+    boolean isAsked = choices.options().cluster;
+    boolean isNewMember =
+        site.isFounder() || !site.isConfigured() || (!site.isMember() && choices.namesKey());
+    if (settings.usesOurSsh()) {
       if (isAsked && !hasKey(machine)) {
         plan.restartDaemon(); // An earlier setup may have been interrupted before the restart.
       }
       return;
     }
-    String obstacle = obstacle(site);
-    if (obstacle.isEmpty()) {
+    boolean hasOwnUri = !settings.migrateUri().equals(MaintenanceSettings.DEFAULT.migrateUri());
+    if (hasOwnUri || !(isAsked || isNewMember)) {
+      return;
+    }
+    if (Files.exists(machine.file("/usr/sbin/sshd"))) {
       plan.step(
           "hosts with the cluster key may log in to libvirt here as root, to migrate guests; the"
               + " daemon keeps their ssh keys in /root/.ssh/authorized_keys",
           _ -> line(machine).set(MaintenanceSettings.URI_WITH_OUR_SSH));
       plan.restartDaemon();
     } else if (isAsked) {
-      plan.addManualStep(
-          "this host gets no ssh keys for migrations, because %s, and run this again"
-              .formatted(obstacle));
+      plan.note(
+          "this host gets no ssh keys for migrations, because it has no sshd. Install"
+              + " openssh-server, and run this again.");
     }
-  }
-
-  /** Says why this host cannot have the keys, and what to do; empty if it can. */
-  private static String obstacle(SiteSurvey site) {
-    if (!site.config()
-        .maintenance()
-        .migrateUri()
-        .equals(MaintenanceSettings.DEFAULT.migrateUri())) {
-      return "it has a migrate_uri of its own. Remove that from " + site.machine().conf();
-    }
-    if (site.machine().usesPlugin()) {
-      return "libvirt uses its sanlock plugin. Change to lock_manager = \"lockd\"";
-    }
-    return Files.exists(site.machine().file("/usr/sbin/sshd"))
-        ? ""
-        : "it has no sshd. Install openssh-server";
   }
 
   /** Adds the steps that take the keys away. */

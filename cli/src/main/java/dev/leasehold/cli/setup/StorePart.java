@@ -2,16 +2,22 @@
 package dev.leasehold.cli.setup;
 
 import dev.leasehold.cli.cluster.StoresCommand;
+import dev.leasehold.cluster.OutagePreparation;
 import dev.leasehold.cluster.StoreFormat;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.Mode;
 import dev.leasehold.cluster.store.DeadHostStall;
 import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
@@ -27,12 +33,11 @@ final class StorePart {
    *
    * @param preparation what has to be done to the storage first, in words; empty if nothing
    */
-  static void addTo(Plan plan, SiteSurvey site, Choices choices, Optional<String> preparation) {
+  static void addTo(
+      Plan plan, SiteSurvey site, Choices choices, Mode mode, Optional<String> preparation)
+      throws Failure {
     OptionalInt ioTimeout = longerIoTimeout(plan, site);
-    boolean hasLeaseholdFormat =
-        site.lockspace()
-            .map(it -> it.first().hasLeaseholdFormat())
-            .orElseGet(() -> wantsLeaseholdFormat(site, choices));
+    boolean hasLeaseholdFormat = getsLeaseholdFormat(site, choices, mode);
     if (site.lockspace().isEmpty()) {
       // The next step prepares the storage, because formatting a device creates its lockspace.
       preparation.ifPresent(plan::announce);
@@ -44,7 +49,7 @@ final class StorePart {
               : "a lockspace is created in sanlock's format",
           terminal -> create(plan, site, seconds, hasLeaseholdFormat, terminal));
     } else if (site.isFounder()) {
-      plan.step("the cluster that this host has begun to create is completed", _ -> site.mark());
+      plan.announce("the cluster that this host has begun to create is completed");
     }
     ioTimeout.ifPresent(
         seconds ->
@@ -53,36 +58,48 @@ final class StorePart {
                     .formatted(seconds, site.store().deadHostStall().orElseThrow().description()),
                 _ -> site.set(Key.IO_TIMEOUT, Integer.toString(seconds))));
     if (hasLeaseholdFormat) {
-      noteLeaseholdFormat(plan, site, choices);
-    } else if (choices.outages() == Choices.Choice.ON) {
-      noteLeaseholdFormat(plan, site, choices);
-      plan.stepAfterJoin(
-          "the lockspace is converted to Leasehold's format: guests survive an outage of the"
-              + " storage, and sanlock's daemon cannot join",
-          terminal -> StoresCommand.convert(site.store(), StoreFormat.LEASEHOLD, terminal));
-    } else if (choices.outages() == Choices.Choice.DEFAULT) {
+      noteStall(plan, site);
+      if (site.lockspace().isPresent() && !site.hasLeaseholdFormat()) {
+        addConversion(plan, site);
+      }
+    } else if (mode == Mode.CLUSTER) {
       int seconds = ioTimeout.orElse(site.settings().ioTimeout().orElse(site.config().ioTimeout()));
       Duration limit = new Timing(seconds, site.config().timing().watchdogFire()).renewalFail();
       plan.note(
-          "in sanlock's format, an outage of the storage of more than %d s stops the guests. If no host runs sanlock's daemon, add --survive-outages."
+          "in sanlock's format, an outage of the storage of more than %d s stops the guests. If no host runs sanlock's daemon, add --cluster."
               .formatted(limit.toSeconds()));
     }
   }
 
-  /** A site whose libvirt uses the sanlock plugin may have hosts that run sanlock's daemon. */
-  private static boolean wantsLeaseholdFormat(SiteSurvey site, Choices choices) {
-    return site.machine().usesPlugin()
-        ? choices.outages() == Choices.Choice.ON
-        : choices.outages().isWanted(site);
+  /** Whether the store has Leasehold's format after this setup. Only --cluster converts a store. */
+  static boolean getsLeaseholdFormat(SiteSurvey site, Choices choices, Mode mode) {
+    return site.lockspace().isEmpty()
+        ? mode == Mode.CLUSTER
+        : site.hasLeaseholdFormat() || choices.options().cluster;
   }
 
-  private static void noteLeaseholdFormat(Plan plan, SiteSurvey site, Choices choices) {
-    if (choices.outages() == Choices.Choice.OFF) {
-      plan.note(
-          "the lockspace exists, and keeps Leasehold's format. To let sanlock's daemon join:"
-              + " leasehold stores convert --to sanlock");
-      return;
+  /** The check for sanlock's daemon comes before any change, so that a refusal leaves no key. */
+  private static void addConversion(Plan plan, SiteSurvey site) throws Failure {
+    try {
+      new OutagePreparation(site.machine().system(), site.store(), HostPorts.pause()::sleep)
+          .requireNoSanlockHost();
+    } catch (LeaseFailure e) {
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION, "--cluster is refused: " + Printable.line(e.message()), e);
+    } catch (IOException | LeaseException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "the hosts in %s cannot be read: %s\nCheck that storage, and run this again."
+              .formatted(site.store().path(), Reason.of(e)),
+          e);
     }
+    plan.stepAfterJoin(
+        "the lockspace is converted to Leasehold's format: guests survive an outage of the"
+            + " storage, and sanlock's daemon cannot join",
+        terminal -> StoresCommand.convert(site.store(), StoreFormat.LEASEHOLD, terminal));
+  }
+
+  private static void noteStall(Plan plan, SiteSurvey site) {
     Optional<DeadHostStall> stall = site.store().deadHostStall();
     if (stall.isPresent()) {
       plan.note(
@@ -96,13 +113,14 @@ final class StorePart {
       throws IOException, LeaseFailure, LeaseException {
     LeaseStore store = site.store();
     UUID identity = UUID.randomUUID();
-    site.beginFounding(identity);
+    if (hasLeaseholdFormat) {
+      site.beginFounding(identity);
+    }
     store.initialize(
         new LeaseStore.FirstLockspace(
             identity, ioTimeout, hasLeaseholdFormat, site.machine().daemonUser()),
         site.config(),
         percent -> terminal.progress("reading " + store.path() + ": " + percent + " %"));
-    site.mark();
     if (!store.supports(LeaseStore.Use.WITHOUT_DAEMON)) {
       // Only one of the hosts that format a device at once may create the key, and the identity
       // that another host writes may land this much later.

@@ -32,17 +32,14 @@ final class WatchdogPart {
 
   static void addTo(Plan plan, SiteSurvey site, Choices choices) throws Failure {
     SetupHost machine = site.machine();
-    if (choices.watchdog() == Choices.Choice.OFF
-        || site.config().watchdog() == WatchdogChoice.NONE) {
+    if (choices.options().noWatchdog || site.config().watchdog() == WatchdogChoice.NONE) {
       return;
     }
-    boolean isWanted = choices.watchdog().isWanted(site);
     String configured = site.config().watchdogDevice();
     if (HostEnvironment.listens(machine.file("/run/wdmd/wdmd.sock"))
         || hasUsableDevice(plan, site)) {
       // A softdog that somebody has loaded by hand would be missing after the next boot.
-      if (isWanted
-          && configured.equals(DEVICE)
+      if (configured.equals(DEVICE)
           && isSoftdogLoaded(machine)
           && !isEnabled(machine)
           && !hasOtherDriver(machine)) {
@@ -69,12 +66,10 @@ final class WatchdogPart {
           "this host has no watchdog, and softdog cannot be loaded, because "
               + obstacle.get()
               + ". Its guests fail over only after it is fenced.");
-    } else if (isWanted) {
+    } else {
       plan.step(
           "softdog is loaded as the watchdog, now and at boot (" + UNIT + ")",
           terminal -> load(machine, terminal));
-    } else {
-      plan.note("this host has no watchdog. To load softdog, add --watchdog.");
     }
   }
 

@@ -10,6 +10,7 @@ import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
+import dev.leasehold.ha.host.ThisMachine;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -25,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 
@@ -107,10 +109,10 @@ final class FakeHost {
 
   Plan plan(String... options) throws Exception {
     String[] args = Stream.of(options).map(option -> "--" + option).toArray(String[]::new);
+    SiteSurvey site = site();
+    Choices choices = Choices.of(CommandLine.populateCommand(new SetupOptions(), args));
     return SetupCommand.planOfParts(
-        site(),
-        Choices.of(CommandLine.populateCommand(new SetupOptions(), args)),
-        Optional.empty());
+        site, choices, ModePart.choose(site, choices), Optional.empty());
   }
 
   void execute(Plan plan) throws Failure {
@@ -118,12 +120,15 @@ final class FakeHost {
     plan.execute(new Terminal(stream, stream, false), () -> {});
   }
 
-  /** Carries a plan out, and does what the steps for the daemon do before they start it. */
+  /** Carries a plan out, and does what the steps for the daemon and its start do. */
   Plan setUp(String... options) throws Exception {
     Plan plan = plan(options);
     execute(plan);
     new ConfLine(machine.conf(), "disk_lease_dir").set(store.path());
     site().takeSettings();
+    if (site().isMember()) {
+      ThisMachine _ = ThisMachine.of(machine.state(), site().config(), Set.of());
+    }
     return plan;
   }
 

@@ -11,12 +11,12 @@ import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKey;
-import dev.leasehold.cluster.state.Fields;
-import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.cluster.store.LockspaceSnapshot;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Report;
 import java.io.IOException;
+import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -32,6 +32,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** What the parts of a setup give to a new cluster, to a further host, and to an existing site. */
 class SetupPlanTest {
   private static final String UNIT = "leasehold-watchdog@softdog.service";
+  private static final String SOFTDOG =
+      "softdog is loaded as the watchdog, now and at boot (" + UNIT + ")";
   private static final String RECOVERY = "/sys/module/nfs/parameters/recover_lost_locks";
   private static final String MODULE_OPTIONS = "/etc/modprobe.d/leasehold.conf";
   private static final String UFW =
@@ -55,11 +57,19 @@ class SetupPlanTest {
   }
 
   /** Creates the lockspace in sanlock's format, as a daemon does. */
-  private void createOlderSite() throws Exception {
+  private void createLocksOnlySite() throws Exception {
     LeaseholdConfig config = kvm1.site().config();
     Files.createDirectories(Path.of(kvm1.store.path()));
     kvm1.store.createLockspace(UUID.randomUUID(), config);
     kvm1.publish(1, "kvm1");
+  }
+
+  private static List<String> changes(Plan plan) {
+    return plan.text()
+        .lines()
+        .filter(it -> it.startsWith("  * "))
+        .map(it -> it.substring(4))
+        .toList();
   }
 
   private static List<String> sshOf(FakeHost host) {
@@ -96,12 +106,14 @@ class SetupPlanTest {
     kvm2.setUp("join=kvm1", "no-ssh");
     kvm2.setUp("yes");
     assertThat(kvm2.site().config().maintenance().usesOurSsh()).isFalse();
-    assertThat(kvm2.setUp("ssh").restartsDaemon()).isTrue();
+    assertThat(kvm2.setUp("cluster").restartsDaemon()).isTrue();
     assertThat(kvm2.site().config().maintenance().usesOurSsh()).isTrue();
 
-    assertThat(kvm2.plan("ssh").restartsDaemon()).as("until the daemon has made a key").isTrue();
+    assertThat(kvm2.plan("cluster").restartsDaemon())
+        .as("until the daemon has made a key")
+        .isTrue();
     kvm2.write("/root/.ssh/leasehold/key", "");
-    assertThat(kvm2.plan("ssh").restartsDaemon()).isFalse();
+    assertThat(kvm2.plan("cluster").restartsDaemon()).isFalse();
 
     kvm2.answer("leasehold-ssh forget", "");
     kvm2.setUp("no-ssh");
@@ -114,7 +126,7 @@ class SetupPlanTest {
     kvm1.write("/usr/sbin/sshd", "");
     kvm1.write("/leasehold.conf", "migrate_uri = \"qemu+tls://{host}/system\"\n");
     assertThat(kvm1.setUp().toDo()).isEmpty();
-    assertThat(kvm1.setUp("ssh").toDo()).hasSize(1);
+    assertThat(kvm1.setUp("cluster").toDo()).isEmpty();
     assertThat(kvm1.site().config().maintenance().uriOf("kvm2"))
         .isEqualTo("qemu+tls://kvm2/system");
   }
@@ -141,16 +153,41 @@ class SetupPlanTest {
   }
 
   @Test
-  void optionsTurnEachPartOff() throws Exception {
+  void optionsLeaveTheWatchdogAndTheFirewallAlone() throws Exception {
     kvm1.answer("ufw status verbose", UFW);
-    kvm1.setUp("no-ha", "sanlock-format", "no-watchdog", "no-open-port");
+    kvm1.setUp("no-watchdog", "no-open-port");
+    assertThat(kvm1.commands).noneMatch(line -> line.contains("softdog") || line.contains("ufw"));
+    assertThat(kvm1.plan("no-watchdog", "no-open-port").isEmpty()).isTrue();
+  }
+
+  @Test
+  void locksOnlyGivesSanlocksFormatAndAWatchdogAndNothingElse() throws Exception {
+    for (FakeHost host : List.of(kvm1, kvm2)) {
+      host.answer("ufw status verbose", UFW);
+      host.write("/usr/sbin/sshd", "");
+      mountNfs(host, "nfs4");
+    }
+    assertThat(changes(kvm1.setUp("locks-only")))
+        .containsExactly("a lockspace is created in sanlock's format", SOFTDOG);
     assertThat(kvm1.hasLeaseholdFormat()).isFalse();
-    assertThat(kvm1.hasHa()).isFalse();
-    assertThat(kvm1.commands).isEmpty();
-    assertThat(kvm1.plan("no-watchdog", "no-open-port").isEmpty())
-        .as("a later run leaves the cluster's parts alone")
-        .isTrue();
-    assertThatThrownBy(() -> kvm1.plan("ha", "no-ha")).hasMessageContaining("contradict");
+    assertThat(kvm1.plan("locks-only").text()).doesNotContain("Note");
+
+    Plan further = kvm2.setUp("yes");
+    assertThat(changes(further)).containsExactly(SOFTDOG);
+    assertThat(further.text()).containsOnlyOnce("Note").contains("--cluster");
+    assertThat(further.exitCode(0)).isZero();
+    assertThat(kvm1.site().isMember() || kvm2.site().isMember()).isFalse();
+    assertThatThrownBy(() -> kvm1.plan("locks-only", "cluster")).hasMessageContaining("contradict");
+  }
+
+  @Test
+  void locksOnlyIsRefusedForTheStoreAndForAMemberOfACluster() throws Exception {
+    foundCluster();
+    assertThatThrownBy(() -> kvm2.plan("locks-only")).hasMessageContaining("belongs to a cluster");
+    FakeHost former = new FakeHost(directory.resolve("other"), "kvm3");
+    ClusterKey.generate().write(former.machine.keyFile());
+    assertThatThrownBy(() -> former.plan("locks-only"))
+        .hasMessageContainingAll("is a member", "setup --remove", "cluster.key");
   }
 
   @Test
@@ -193,18 +230,6 @@ class SetupPlanTest {
   }
 
   @Test
-  void aHostWithOnlyDiskLeasesNeedsNoKey() throws Exception {
-    kvm1.setUp("no-ha", "sanlock-format");
-    assertThat(kvm2.plan("yes").exitCode(0)).isZero();
-    kvm1.publish(1, "kvm1");
-    assertThat(kvm2.setUp("yes").exitCode(0)).isZero();
-
-    kvm1.site().set(Key.RESTART_GUESTS, "all");
-    assertThat(kvm2.setUp("yes").exitCode(0)).isEqualTo(1);
-    assertThat(kvm2.setUp("yes", "no-ha").exitCode(0)).isZero();
-  }
-
-  @Test
   void aHostThatComesJustAfterTheFirstOneWaitsForItsJoin() throws Exception {
     Choices choices = Choices.of(new SetupOptions());
     assertThat(KeyPart.hasNobodyToAskYet(kvm1.site(), choices)).isFalse();
@@ -218,7 +243,7 @@ class SetupPlanTest {
   @Test
   void onCephFsThePlanLengthensTheIoTimeoutAndNamesThePriceOfTheFormat() throws Exception {
     kvm1.mountAs("ceph");
-    assertThat(kvm1.plan("sanlock-format").text()).doesNotContain("three minutes");
+    assertThat(kvm1.plan("locks-only").text()).doesNotContain("three minutes");
     assertThat(kvm1.setUp().text())
         .contains(
             "* the io timeout of all hosts is 25 s, because on CephFS",
@@ -322,28 +347,67 @@ class SetupPlanTest {
   }
 
   @Test
-  void anExistingSiteIsOnlyToldWhatItLacks() throws Exception {
-    createOlderSite();
-    kvm2.answer("ufw status verbose", UFW);
-    Plan plan = kvm2.plan("yes");
-    assertThat(plan.isEmpty()).as(plan.text()).isTrue();
-    assertThat(plan.text())
-        .contains(
-            "add --ha",
-            "add --watchdog",
-            "add --open-port",
-            "add --survive-outages",
-            "ssh HOST leasehold key export");
-    assertThat(kvm2.plan("survive-outages").text().lines().filter(line -> line.startsWith("  * ")))
-        .singleElement()
-        .asString()
-        .contains("is converted");
-    assertThat(kvm2.plan("join=kvm1", "ha", "watchdog", "open-port").text())
-        .contains(
-            "* the cluster key is fetched",
-            "* all guests have HA",
-            "* softdog is loaded",
-            "* UDP port");
+  void aSiteWithOnlyLocksBecomesAClusterHostByHost() throws Exception {
+    createLocksOnlySite();
+    new ClusterSettings(Map.of(Key.REBOOT_WAIT, "77")).write(kvm1.store.records());
+    kvm1.answer("ufw status verbose", UFW);
+    kvm1.write("/usr/sbin/sshd", "");
+    mountNfs(kvm1, "nfs4");
+    Plan late = kvm2.plan("cluster");
+
+    Plan first = kvm1.setUp("cluster");
+
+    assertThat(first.text())
+        .contains("key is created", "all guests have HA", "UDP port", "ssh keys", MODULE_OPTIONS);
+    assertThat(first.restartsDaemon()).isTrue();
+    assertThat(kvm1.hasLeaseholdFormat()).isTrue();
+    assertThat(kvm1.hasHa()).isTrue();
+    assertThat(kvm1.site().settings().values()).containsEntry(Key.REBOOT_WAIT, "77");
+
+    kvm2.execute(late);
+    assertThat(late.isAbandoned()).isTrue();
+    assertThat(kvm2.setUp("cluster").toDo()).as("no second key").hasSize(1);
+    assertThat(kvm2.machine.keyFile()).doesNotExist();
+    Plan second = kvm2.setUp("cluster", "key-file=" + kvm1.machine.keyFile());
+    assertThat(second.restartsDaemon()).isTrue();
+    assertThat(kvm2.hasHa()).isTrue();
+  }
+
+  @Test
+  void aMemberKeepsHaOffAndItsDaemonIsRestartedForAnImportedKey() throws Exception {
+    createLocksOnlySite();
+    ClusterKey.generate().write(kvm1.machine.keyFile());
+    assertThat(kvm1.setUp("yes").restartsDaemon()).isTrue();
+    assertThat(kvm1.plan("yes").restartsDaemon()).isFalse();
+    assertThat(kvm1.hasLeaseholdFormat()).as("only --cluster converts").isFalse();
+    assertThat(kvm1.setUp("cluster").text()).contains("leasehold ha on");
+    assertThat(kvm1.hasLeaseholdFormat()).isTrue();
+    assertThat(kvm1.hasHa()).isFalse();
+  }
+
+  @Test
+  void aClusterIsRefusedBesideSanlocksDaemon() throws Exception {
+    createLocksOnlySite();
+    LockspaceSnapshot lockspace = kvm1.store.lockspace().orElseThrow();
+    Path file = Path.of(kvm1.store.address().lockspacePath());
+    byte[] bytes = Files.readAllBytes(file);
+    lockspace.first().toBuilder()
+        .ownerId(2)
+        .timestamp(100)
+        .resourceName(Name.of("old1"))
+        .build()
+        .encode(MemorySegment.ofArray(bytes), lockspace.geometry().deltaOffset(2));
+    Files.write(file, bytes);
+    assertThatThrownBy(() -> kvm1.plan("cluster"))
+        .hasMessageContainingAll("--cluster is refused", "old1 (host id 2) may run sanlock");
+  }
+
+  @Test
+  void theOptOutOfAnEarlierSetupIsRemoved() throws Exception {
+    new ConfLine(kvm1.machine.conf(), "restart_guests", "restart_guests").set("none");
+    kvm1.setUp();
+    assertThat(kvm1.machine.conf()).content().doesNotContain("restart_guests");
+    assertThat(kvm1.hasHa()).isTrue();
   }
 
   @Test
@@ -352,14 +416,13 @@ class SetupPlanTest {
     kvm1.setUp("yes");
     assertThat(kvm1.hasLeaseholdFormat()).isFalse();
     assertThat(kvm1.hasHa()).isFalse();
-    assertThat(kvm2.site().hasDefaults()).isFalse();
+    assertThat(kvm2.site().isCluster()).isFalse();
   }
 
   @Test
   void aForgedStoreDoesNotMakeTheSetupSwitchHaOn() throws Exception {
-    createOlderSite();
+    createLocksOnlySite();
     ClusterKey.generate().write(kvm2.machine.keyFile());
-    kvm1.store.records().replace("setup", new RecordKind("setup", 1).encode(new Fields()));
     ClusterSettings.NONE.with(Key.RESTART_GUESTS, Optional.of("all")).write(kvm1.store.records());
     kvm2.setUp("yes");
     assertThat(kvm2.hasHa()).isFalse();
@@ -391,10 +454,10 @@ class SetupPlanTest {
     assertThat(kvm2.machine.keyFile()).doesNotExist();
   }
 
-  /** Otherwise a playbook's next run would switch on the HA that this run has left off. */
+  /** Otherwise a playbook's next run would repeat the steps that create a cluster. */
   @Test
   void theClusterIsCompleteBeforeTheWaitThatPeopleInterrupt() throws Exception {
-    Plan plan = kvm1.plan("no-ha");
+    Plan plan = kvm1.plan();
     plan.step(
         "",
         _ -> {
@@ -425,39 +488,34 @@ class SetupPlanTest {
   }
 
   @Test
-  void besidePacemakerOrVdsmHaStaysOff() throws Exception {
+  void besidePacemakerOrVdsmAClusterNeedsTheOption() throws Exception {
     kvm1.write("/var/lib/pacemaker/cib/cib.xml", "<primitive id=\"ip\" type=\"IPaddr2\"/>");
     assertThat(kvm1.plan().text()).contains("all guests have HA");
     kvm1.write("/var/lib/pacemaker/cib/cib.xml", "<primitive id=\"web\" type=\"VirtualDomain\"/>");
     assertThat(kvm1.plan().text())
-        .contains("HA stays off on this host, because Pacemaker")
+        .contains("only locks, because Pacemaker")
         .doesNotContain("all guests have HA");
-    kvm1.setUp("ha");
+    kvm1.setUp("cluster");
     assertThat(kvm1.hasHa()).isTrue();
     kvm1.publish(1, "kvm1");
 
     kvm2.answer("is-enabled vdsmd.service", "");
-    assertThat(kvm2.setUp("key-file=" + kvm1.machine.keyFile()).text()).contains("because VDSM");
-    assertThat(kvm2.hasHa()).isFalse();
-    kvm2.setUp("ha");
+    String key = "key-file=" + kvm1.machine.keyFile();
+    assertThatThrownBy(() -> kvm2.plan(key)).hasMessageContainingAll("VDSM", "--cluster");
+    kvm2.setUp("cluster", key);
     assertThat(kvm2.hasHa()).isTrue();
+    assertThat(kvm2.plan().toDo()).as("a member may repeat its setup").isEmpty();
   }
 
   @Test
-  void aHostWithPacemakerStaysOutWhenTheClusterGetsHaLater() throws Exception {
-    kvm1.write("/var/lib/pacemaker/cib/cib.xml", "<primitive id=\"web\" type=\"VirtualDomain\"/>");
-    kvm1.setUp();
-    kvm1.site().set(Key.RESTART_GUESTS, "all");
-    assertThat(kvm1.hasHa()).isFalse();
-  }
-
-  @Test
-  void libvirtsSanlockPluginGetsSanlocksFormatAndNoHa() throws Exception {
+  void libvirtsSanlockPluginGetsOnlyLocks() throws Exception {
     FakeHost host = new FakeHost(directory, "kvm3", true);
-    assertThat(host.setUp().text()).contains("HA does not work with libvirt's sanlock plugin");
+    assertThat(host.setUp().text()).contains("does not work with libvirt's sanlock plugin");
     assertThat(host.hasLeaseholdFormat()).isFalse();
-    assertThat(host.hasHa()).isFalse();
-    assertThatThrownBy(() -> host.plan("ha")).hasMessageContaining("sanlock plugin");
+    assertThat(host.site().isMember()).isFalse();
+    assertThatThrownBy(() -> host.plan("cluster")).hasMessageContaining("sanlock plugin");
+    kvm1.setUp("cluster");
+    assertThatThrownBy(() -> host.plan()).hasMessageContaining("sanlock plugin");
   }
 
   @Test
@@ -512,16 +570,10 @@ class SetupPlanTest {
   }
 
   @Test
-  void anExistingSiteDecidesOnLockRecoveryItself() throws Exception {
-    createOlderSite();
-    mountNfs(kvm2, "nfs4");
-    assertThat(kvm2.plan().text()).contains("add --lock-recovery").doesNotContain(MODULE_OPTIONS);
-    assertThat(kvm2.plan("lock-recovery").text()).contains(MODULE_OPTIONS);
-    assertThat(kvm2.plan("survive-outages").text()).contains(MODULE_OPTIONS);
-
+  void theAdministratorsOwnLockRecoveryStays() throws Exception {
     kvm2.write(RECOVERY, "Y\n");
     removeLockRecovery(kvm2);
-    assertThat(kvm2.machine.file(RECOVERY)).as("the administrator's setting").hasContent("Y");
+    assertThat(kvm2.machine.file(RECOVERY)).hasContent("Y");
   }
 
   @Test
@@ -626,13 +678,11 @@ class SetupPlanTest {
   }
 
   @Test
-  void forgedSettingsDoNotBringHaToAHostThatDeclinesIt() throws Exception {
+  void forgedSettingsDoNotMakeAFurtherHostSwitchHaOn() throws Exception {
     foundCluster();
-    new ClusterSettings(Map.of(Key.RESTART_GUESTS, "none")).write(kvm1.store.records());
-    kvm2.setUp("no-ha", "join=kvm1");
-
-    kvm1.site().set(Key.RESTART_GUESTS, "all");
-    kvm2.site().takeSettings();
+    kvm1.site().set(Key.RESTART_GUESTS, "chosen");
+    ClusterSettings.NONE.write(kvm1.store.records());
+    kvm2.setUp("cluster", "join=kvm1");
     assertThat(kvm2.hasHa()).isFalse();
   }
 }

@@ -164,7 +164,7 @@ public final class ClusterKey {
     } catch (NoSuchFileException e) {
       throw new ClusterKeyException(
           ("this host has no cluster key (%s). Bring it from a host that has it: %s. If no host"
-                  + " has one yet, create it on one: leasehold key new")
+                  + " has one yet, make a cluster: leasehold setup --cluster DIRECTORY")
               .formatted(file, FETCH));
     } catch (IOException e) {
       throw new ClusterKeyException(

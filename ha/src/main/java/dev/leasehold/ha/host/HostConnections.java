@@ -191,9 +191,9 @@ public final class HostConnections {
       boolean isRefused =
           error.contains("Host key verification failed") || error.contains("Permission denied (");
       if (isRefused && settings.usesOurSsh()) {
-        return ("run \"leasehold setup --ssh DIRECTORY\" on %s. Both hosts need the same cluster"
-                + " key and the right time, and sshd on %1$s must let root in with a key in"
-                + " /root/.ssh/authorized_keys (PermitRootLogin forced-commands-only is"
+        return ("run \"leasehold setup --cluster DIRECTORY\" on %s. Both hosts need the same"
+                + " cluster key and the right time, and sshd on %1$s must let root in with a"
+                + " key in /root/.ssh/authorized_keys (PermitRootLogin forced-commands-only is"
                 + " enough)")
             .formatted(to);
       }
@@ -204,7 +204,7 @@ public final class HostConnections {
       }
       if (isRefused) {
         return settings.migrateUri().equals(MaintenanceSettings.DEFAULT.migrateUri())
-            ? "run on %s and on %s: leasehold setup --ssh DIRECTORY".formatted(here, to)
+            ? "run on %s and on %s: leasehold setup --cluster DIRECTORY".formatted(here, to)
             : "give root on %s a key without a passphrase, until this asks nothing there: ssh %s true"
                 .formatted(here, login);
       }

@@ -60,7 +60,8 @@ class HostConnectionsTest {
   void theSetupMendsARefusedLogin() throws IOException {
     program("virsh", "echo 'Permission denied (publickey).' >&2; exit 1");
     for (String uri : List.of(SSH, MaintenanceSettings.URI_WITH_OUR_SSH)) {
-      assertThat(attempt(uri).outward().orElseThrow().remedy()).contains("leasehold setup --ssh");
+      assertThat(attempt(uri).outward().orElseThrow().remedy())
+          .contains("leasehold setup --cluster");
     }
   }
 

@@ -25,7 +25,7 @@ public final class OutageCheck {
   public static final String RECOVER_LOST_LOCKS = "/sys/module/nfs/parameters/recover_lost_locks";
 
   private static final String SET_UP_LOCK_RECOVERY =
-      "run \"leasehold setup\" again with --lock-recovery, which sets recover_lost_locks";
+      "run \"leasehold setup\" again, which sets recover_lost_locks";
 
   private OutageCheck() {}
 

@@ -26,8 +26,7 @@ final class WatchdogCheck {
           + " has its disk";
 
   private static final String LOAD_SOFTDOG =
-      "load the driver of a hardware watchdog, or softdog with: leasehold setup --watchdog"
-          + " DIRECTORY";
+      "load the driver of a hardware watchdog, or softdog with: leasehold setup DIRECTORY";
 
   private WatchdogCheck() {}
 

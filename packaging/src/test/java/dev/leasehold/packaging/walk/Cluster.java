@@ -27,14 +27,9 @@ final class Cluster implements AutoCloseable {
   /** A directory that each host has for itself. */
   static final String LOCAL = "/srv/local";
 
-  /**
-   * A directory of one machine passes for shared storage here, and no host has a watchdog. The
-   * hosts have no network over which they could promise each other to survive an outage.
-   */
+  /** A directory of one machine passes for shared storage here, and no host has a watchdog. */
   static final String SETUP =
-      "leasehold setup --yes --accept shared --accept watchdog --sanlock-format "
-          + SHARE
-          + "/leases";
+      "leasehold setup --yes --accept shared --accept watchdog " + SHARE + "/leases";
 
   private final Settings settings;
   private final List<Host> hosts;
@@ -61,12 +56,7 @@ final class Cluster implements AutoCloseable {
                   .formatted(SHARE, host.id(), lockManager, settings.ioTimeout()));
         });
     if (settings.withLeasehold()) {
-      hosts.getFirst().shell(setupCommand(settings));
-      String key = hosts.getFirst().inspect("leasehold key export").out().strip();
-      onEachHost(
-          host ->
-              host.shell(
-                  "echo '%s' | %s --key-file /dev/stdin".formatted(key, setupCommand(settings))));
+      setUp();
     }
     hasLocalDirectories =
         !settings.withLeasehold()
@@ -75,8 +65,20 @@ final class Cluster implements AutoCloseable {
     onEachHost(host -> host.virsh("version"));
   }
 
-  private static String setupCommand(Settings settings) {
-    return SETUP + (settings.ha() ? "" : " --no-ha");
+  /**
+   * A cluster keeps sanlock's format, because the hosts have no network over which they could
+   * promise each other to survive an outage.
+   */
+  private void setUp() {
+    Host first = hosts.getFirst();
+    first.shell(SETUP + " --locks-only");
+    if (!settings.ha()) {
+      onEachHost(host -> host.shell(SETUP));
+      return;
+    }
+    first.shell("leasehold key new && " + SETUP + " && leasehold ha on");
+    String key = first.inspect("leasehold key export").out().strip();
+    onEachHost(host -> host.shell("echo '%s' | %s --key-file /dev/stdin".formatted(key, SETUP)));
   }
 
   private void fillShare() throws IOException {

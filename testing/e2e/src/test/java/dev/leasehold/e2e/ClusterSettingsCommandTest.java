@@ -116,14 +116,15 @@ class ClusterSettingsCommandTest {
           .write(RecordDirectory.onStorage(records, 4096));
       daemon.await("the copy", () -> !copy.get().values().isEmpty());
       assertThat(copy.get().values()).containsOnlyKeys(Key.REBOOT_WAIT);
-      assertThat(box.start(onHost, List.of("ha", "on")).awaitErr("no cluster key").code())
-          .isNotZero();
+      assertThat(box.start(onHost, List.of("ha", "on")).awaitErr("needs a cluster").code())
+          .isEqualTo(78);
 
       ClusterKey key = ClusterKey.generate();
       key.write(box.directory().resolve("other/cluster.key"));
+      other.start(onOther, List.of("settings", "restart_guests", "unset")).awaitErr("ha off");
       other.start(onOther, List.of("ha", "on")).expect(0);
       assertThat(box.start(onHost, List.of("key", "import")).input(key.text()).expect(0).out())
-          .contains("This host has the cluster key");
+          .contains("This host has the cluster key", "leasehold setup --cluster");
       daemon.await("HA in the copy", () -> copy.get().values().containsKey(Key.RESTART_GUESTS));
     }
   }

@@ -25,7 +25,7 @@ class FullStorageTest {
   void aFullShareIsAnnouncedAndThenCalledFull() throws Exception {
     try (Sandbox box = Sandbox.create()) {
       Path pid = box.newFile("pid");
-      Sandbox machine = withFaultyShare(box, pid);
+      Sandbox machine = withFaultyShare(box, pid).withKey();
       Path faults =
           Path.of("/proc", Files.readString(pid).strip(), "root" + box.leases(), ".fault");
       Path told = box.newFile("told");
@@ -34,6 +34,7 @@ class FullStorageTest {
               machine,
               "watchdog = \"none\"",
               "outage_tolerance = 600",
+              "witness_listen = \"127.0.0.1:0\"",
               "notify_command = 'echo $LEASEHOLD_LEVEL $LEASEHOLD_EVENT >>" + told + "'");
       StatusOutputs all = StatusOutputs.of(machine, host);
       Process guest = host.process();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.daemon.files.NotedHolders;
@@ -112,6 +113,14 @@ final class Sandbox implements AutoCloseable {
     assertThat(holder.isAlive()).isTrue();
     List<String> enter = List.of("nsenter", "-m", "-t", Long.toString(holder.pid()));
     return new Sandbox(directory, machine, files, started, true, ioTimeout, enter);
+  }
+
+  /** The same machine with a cluster key, which makes it a member of a cluster. */
+  Sandbox withKey() throws IOException {
+    ClusterKey.generate().write(directory.resolve("cluster.key"));
+    List<String> line = new ArrayList<>(by);
+    line.addAll(List.of("env", "LEASEHOLD_CONF=" + directory.resolve("leasehold.conf")));
+    return new Sandbox(directory, machine, files, started, true, ioTimeout, line);
   }
 
   Path directory() {

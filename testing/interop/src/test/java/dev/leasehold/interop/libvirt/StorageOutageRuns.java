@@ -77,7 +77,7 @@ class StorageOutageRuns {
     settings.put("LEASES_FS", LibvirtLab.faultFs());
     settings.put(
         "CONF_LINES",
-        "io_timeout = %d\nwatchdog_fire_timeout = %d\ngrace_period = 2\nmetrics_listen = \"127.0.0.1:9760\""
+        "io_timeout = %d\nwatchdog_fire_timeout = %d\ngrace_period = 2\nrestart_guests = \"chosen\"\nmetrics_listen = \"127.0.0.1:9760\""
             .formatted(IO_TIMEOUT, FIRE_TIMEOUT));
     try (LibvirtLab lab = LibvirtLab.up(settings)) {
       lab.explained(
