@@ -67,16 +67,6 @@ public record RestartPolicy(
     return guests != Scope.NONE;
   }
 
-  /** Whether {@code restart_guests} is set. */
-  public boolean isOn() {
-    return isSet();
-  }
-
-  /** Returns false, because no host can opt out. */
-  public boolean optsOut() {
-    return false;
-  }
-
   /** Whether a guest has high availability, unless its own policy says otherwise. */
   public boolean wants(boolean autostart) {
     return guests == Scope.ALL || (guests == Scope.AUTOSTART && autostart);
