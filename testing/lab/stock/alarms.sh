@@ -59,9 +59,6 @@ open_incidents() {
     END { for (about in open) print open[about] }' sent
 }
 
-has_warned() { fetch_notifications; grep -qE "^$1\|[^|]*\|warning\|$2\|" sent; } # HOST KIND
-have_alarms_ended() { fetch_notifications; [ -z "$(open_incidents)" ]; }
-
 # The cluster must tell of the beginning of the scene's incidents, and of the end of each incident that it has told of.
 judge_incidents() {
   local end=$((SECONDS + 300)) messages

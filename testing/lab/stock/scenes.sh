@@ -621,12 +621,12 @@ scene_hardware_watchdog() { # The same on kvm1, which runs in QEMU for this scen
 
 daemon_pid() { on "$1" systemctl show --value -p MainPID leasehold; } # HOST
 
-# The packages must refuse a key that the new daemon does not accept, and leave the daemon alone.
-refuses_upgrade_with_removed_key() {
+# The packages must refuse a host whose guests would get HA by the upgrade, and leave the daemon alone.
+refuses_upgrade_outside_ha() {
   local before state='systemctl show -p MainPID leasehold && dpkg-query --status leasehold leasehold-runtime'
-  on kvm1 'echo "max_hosts = 8" >>/etc/leasehold/leasehold.conf'
+  on kvm1 'echo "restart_guests = \"none\"" >>/etc/leasehold/leasehold.conf'
   before=$(on kvm1 "$state")
-  ! install_packages kvm1 >refusal 2>&1 || fail 'kvm1 was upgraded in spite of max_hosts'
+  ! install_packages kvm1 >refusal 2>&1 || fail 'kvm1 was upgraded in spite of its restart_guests'
   grep -o 'sed -i .*leasehold.conf' refusal >remedy || fail "the refusal does not name the way out: see $PWD/refusal"
   all_write
   [ "$(on kvm1 "$state")" = "$before" ] || fail 'the refused upgrade has changed the daemon or the packages of kvm1'
@@ -640,42 +640,27 @@ upgrade_host() { # HOST
   [ "$(daemon_pid "$1")" != "$former" ] || fail "$1 still runs the daemon of the previous version"
 }
 
-# Only db2 would fail over, because kvm2 cannot read the records of kvm1.
-warns_of_previous_version() {
-  await_output kvm1 'leasehold status' 'host kvm2 takes no guests.* cannot read the records of upgraded hosts'
-  await_output kvm1 'leasehold check' '1 of 3 HA guests would fail over, and 2 would stay down'
-  poll=5 within 300 'the warning about kvm2' has_warned kvm1 host_unfit
-}
-
-scene_upgrade() { # Both hosts have the previous version. kvm1 is upgraded in a drain, and warns until kvm2 is upgraded under its guest. Then kvm2 dies.
-  local guest
+scene_upgrade() { # Both hosts have the previous version. kvm1 is upgraded in a drain, and kvm2 under its guest. Then kvm2 dies.
   stage_protected "$run/earlier"
   note "from $(dpkg-deb -f "$run"/earlier/leasehold_*.deb Version)"
-  refuses_upgrade_with_removed_key
+  refuses_upgrade_outside_ha
   all_write
   await_offers
   on kvm1 leasehold drain
   skip_notifications # Only the notifications from the first upgrade on are judged.
 
   upgrade_host kvm1
-  on kvm1 leasehold drain --end </dev/null
-  # The previous version takes no requests, so its own command must send the guests back.
-  for guest in web1 vault; do
-    within 300 "the readiness of kvm1 for $guest" on kvm2 leasehold migrate --dry-run $guest kvm1
-    on kvm2 leasehold migrate $guest kvm1
-  done
+  on kvm1 leasehold drain --end --bring-back
   runs kvm1 web1 && runs kvm1 vault || fail 'the guests that the previous version has moved off kvm1 have not come back'
   [ "$(defined kvm2)" = db2 ] || fail "kvm2 defines $(defined kvm2)"
   await_protection
+  await_offers # The hosts have different versions.
   refuses_second_start
-  warns_of_previous_version
 
   upgrade_host kvm2
   await_protection
   await_offers
   refuses_second_start
-  poll=5 within 300 'the end of the warnings' have_alarms_ended
-  expected_warnings='kvm1:host_unfit|kvm1:host_loss_not_covered' no_warning_so_far
   sleep 100 # The former guard, or a device that nobody feeds, would have struck by then.
   watchdog_runs kvm1
   watchdog_runs kvm2

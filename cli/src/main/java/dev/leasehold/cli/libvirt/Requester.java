@@ -18,7 +18,6 @@ import dev.leasehold.ha.host.GuestFiles;
 import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.Homes;
-import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.Reply;
@@ -145,14 +144,6 @@ final class Requester {
     for (long since = System.nanoTime(); ; pause("host " + host)) {
       Optional<GuestStore.Offer> offer =
           facts().liveOffers().stream().filter(it -> it.machine().equals(id)).findFirst();
-      if (offer
-          .flatMap(GuestStore.Offer::obstacle)
-          .equals(Optional.of(FailoverObstacle.NOT_UPGRADED))) {
-        throw new Failure(
-            ExitCode.NO,
-            "host %s has an older Leasehold, which takes no requests\nUpgrade it, or run this there."
-                .formatted(offer.orElseThrow().host()));
-      }
       if (offer.isPresent()) {
         return new Host(offer.get().host(), Request.Addressee.of(offer.get()));
       }

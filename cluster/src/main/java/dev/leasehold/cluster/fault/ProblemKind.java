@@ -195,7 +195,7 @@ public enum ProblemKind {
   /** Another host of the cluster is alive, but takes no part in failover. */
   HOST_WITHOUT_HA(WARNING, FAILOVER, OF_CLUSTER, MAY_BE_MUTED),
 
-  /** A host has HA, but can take no guest: its libvirt or its disk fails, or it is not upgraded. */
+  /** A host has HA, but can take no guest: its libvirt or its disk fails. */
   HOST_UNFIT(WARNING, FAILOVER, OF_CLUSTER),
 
   /** Failover does not work on this host. */

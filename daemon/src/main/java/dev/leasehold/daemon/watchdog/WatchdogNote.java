@@ -26,11 +26,10 @@ record WatchdogNote(int fireTimeout, int filesFireTimeout, Optional<String> devi
         return Optional.empty();
       }
       Fields fields = found.get();
-      int seconds = fields.get("seconds", WatchdogNote::timeout);
       return Optional.of(
           new WatchdogNote(
-              seconds,
-              fields.find("of_files", WatchdogNote::timeout).orElse(seconds),
+              fields.get("seconds", WatchdogNote::timeout),
+              fields.get("of_files", WatchdogNote::timeout),
               fields.find("device").filter(_ -> fields.all("running").contains("true"))));
     } catch (IOException e) {
       warn(ports, e);

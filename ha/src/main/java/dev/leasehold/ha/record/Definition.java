@@ -193,20 +193,15 @@ public record Definition(
   }
 
   static Definition of(Fields fields) throws DamagedRecordException {
-    boolean autostart = fields.get("autostart", Boolean::parseBoolean);
-    Hardware hardware = new Hardware(fields.all("hardware"));
-    Instant edited = fields.get("edited", StoredTime::parse);
     return new Definition(
-        autostart,
+        fields.get("autostart", Boolean::parseBoolean),
         fields.get("marked", Boolean::parseBoolean),
-        fields
-            .find("presence", Presence::valueOf)
-            .orElse(hardware.equals(Hardware.UNKNOWN) ? Presence.TRANSIENT : Presence.DEFINED),
-        fields.find("home", it -> it).orElse(""),
+        fields.get("presence", Presence::valueOf),
+        fields.text("home"),
         fields.find("deleted", StoredTime::parse),
-        hardware,
-        fields.find("defined", StoredTime::parse).orElse(edited),
-        edited,
+        new Hardware(fields.all("hardware")),
+        fields.get("defined", StoredTime::parse),
+        fields.get("edited", StoredTime::parse),
         fields.all("unplugged"),
         Leftovers.of(fields));
   }

@@ -18,14 +18,6 @@ public record FailoverObstacle(String cause, String remedy, boolean isDoubt) {
   public static final FailoverObstacle LIBVIRT_STOPPED =
       new FailoverObstacle("libvirt is stopped", "start libvirtd or virtqemud there");
 
-  /** The obstacle that an upgraded host finds in the offer of a host with version 0.5.0. */
-  public static final FailoverObstacle NOT_UPGRADED =
-      new FailoverObstacle(
-          "Leasehold 0.5.0 cannot read the records of upgraded hosts",
-          "upgrade that host with \"apt-get install leasehold\" or \"dnf upgrade leasehold\", and"
-              + " until then do not start their guests there by hand, because it cannot check the"
-              + " definitions");
-
   /** Creates a veto. */
   public FailoverObstacle(String cause, String remedy) {
     this(cause, remedy, false);

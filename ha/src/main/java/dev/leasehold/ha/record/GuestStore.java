@@ -295,9 +295,7 @@ public final class GuestStore implements GuestRecords {
 
   /** Whether any guest has a record among these files. Needs no key. */
   public static boolean hasGuests(Records directory) throws IOException {
-    return directory.names("").stream()
-        .anyMatch(
-            name -> name.startsWith(RecordName.PREFIX) || name.startsWith(FormerRecord.PREFIX));
+    return directory.names("").stream().anyMatch(name -> RecordName.of(name).isPresent());
   }
 
   /** The directory or the device that has the records, for messages. */
@@ -335,10 +333,6 @@ public final class GuestStore implements GuestRecords {
         (guest, names) -> {
           StringBuilder stamp = new StringBuilder();
           names.all().forEach(it -> stamp.append(it.id()).append(all.get(it.text())));
-          if (names.hasFormer()) {
-            stamp.append(all.get(FormerRecord.nameOf(guest)));
-            stamp.append(all.containsKey(FormerRecord.WITHDRAWN + guest));
-          }
           stamps.put(guest.toString(), stamp.toString());
         });
     listedGuests = guests;
@@ -347,16 +341,11 @@ public final class GuestStore implements GuestRecords {
 
   private static Map<UUID, Names> namesIn(SortedMap<String, ?> all) {
     Map<UUID, Names> guests = new HashMap<>();
-    withPrefix(all, RecordName.PREFIX).keySet().stream()
+    all.keySet().stream()
         .flatMap(name -> RecordName.of(name).stream())
         .collect(Collectors.groupingBy(RecordName::guest))
-        .forEach((guest, names) -> guests.put(guest, new Names(List.copyOf(names), false)));
-    withPrefix(all, FormerRecord.PREFIX).keySet().stream()
-        .flatMap(name -> FormerRecord.guestOf(name).stream())
-        .forEach(
-            guest ->
-                guests.put(guest, new Names(guests.getOrDefault(guest, Names.NONE).all(), true)));
-    guests.values().removeIf(names -> !names.hasFormer() && names.candidates().isEmpty());
+        .forEach((guest, names) -> guests.put(guest, new Names(List.copyOf(names))));
+    guests.values().removeIf(names -> names.decisive().isEmpty());
     return guests;
   }
 
@@ -366,8 +355,7 @@ public final class GuestStore implements GuestRecords {
     Reading read = reader.read(files, guest, listedGuests.getOrDefault(guest, Names.NONE));
     if (read.isUnmarkedReplay()) {
       untidy.put(guest, "");
-    } else if (read.newest().isPresent()
-        && (read.names().hasFormer() || !writer.obsoleteIn(read).isEmpty())) {
+    } else if (!writer.obsoleteIn(read).isEmpty()) {
       untidy.put(guest, read.record().orElseThrow().run().machine());
     } else {
       untidy.remove(guest);
@@ -388,9 +376,9 @@ public final class GuestStore implements GuestRecords {
     if (guest.isPresent()) {
       untidy.remove(guest.get());
       SealedFiles files = files();
-      Reading read = reader.read(files, guest.get(), true);
+      Reading read = reader.read(files, guest.get(), false);
       writer.tidy(files, guest.get(), read);
-      if (read.isUnmarkedReplay() || read.names().hasFormer()) {
+      if (read.isUnmarkedReplay()) {
         listing.announceChange();
       }
     }
@@ -413,7 +401,7 @@ public final class GuestStore implements GuestRecords {
         .forEach(
             (uuid, cause) -> {
               UUID guest = UUID.fromString(uuid);
-              List<String> files = names.getOrDefault(guest, Names.NONE).decisive(guest);
+              List<String> files = names.getOrDefault(guest, Names.NONE).decisive();
               List<String> keys = foreignKeysOf(files, own);
               if (!keys.isEmpty()) {
                 foreign.add(keys.getFirst());
@@ -451,8 +439,7 @@ public final class GuestStore implements GuestRecords {
 
   @Override
   public boolean hasFile(UUID guest) throws IOException {
-    return SealedFiles.exists(directory, FormerRecord.nameOf(guest))
-        || !reader.list(guest).candidates().isEmpty();
+    return !reader.list(guest).decisive().isEmpty();
   }
 
   @Override
@@ -521,8 +508,7 @@ public final class GuestStore implements GuestRecords {
   private void writeRun(SealedFiles files, Reading read, GuestRecord next, GuestArchive archive)
       throws IOException {
     if (read.refusal().isPresent()) {
-      requireReplaceable(
-          read.names().decisive(next.uuid()), next.run().machine(), files.key().ids());
+      requireReplaceable(read.names().decisive(), next.run().machine(), files.key().ids());
     }
     writer.writeRun(files, read, next, archive);
     listing.announceChange();
@@ -549,8 +535,7 @@ public final class GuestStore implements GuestRecords {
       return false;
     }
     Reading now = reader.read(files, first.uuid(), false);
-    boolean isFirst =
-        now.names().equals(Names.NONE) && now.seen().epoch() == 0 && now.seen().formerSerial() == 0;
+    boolean isFirst = now.names().equals(Names.NONE) && now.seen().epoch() == 0;
     if (isFirst) {
       writer.writeDefinition(files, now, first, archive);
       listing.announceChange();
@@ -700,10 +685,7 @@ public final class GuestStore implements GuestRecords {
         offer.get("fences", Boolean::parseBoolean),
         Verdicts.in(offer),
         offer.all("keys"),
-        // Version 0.5.0 does not say which format of records it reads.
-        offer.find("record_format").isPresent()
-            ? offer.find("unfit").map(FailoverObstacle::of)
-            : Optional.of(FailoverObstacle.NOT_UPGRADED),
+        offer.find("unfit").map(FailoverObstacle::of),
         offer.all("agent", Integer::parseInt),
         Bulletin.in(offer));
   }
@@ -720,7 +702,7 @@ public final class GuestStore implements GuestRecords {
             .put("room", offer.room().memory())
             .putAll("huge_pages", offer.room().hugePages().stream().map(HugePages::text).toList())
             .put("fences", offer.fences())
-            .put("record_format", "2")
+            .put("record_format", "2") // Version 0.6.0 sends no guest to a host without it.
             .putAll("agent", offer.agents().stream().map(String::valueOf).toList())
             .putAll("keys", offer.keys());
     offer.verdicts().putInto(fields);
@@ -846,7 +828,7 @@ public final class GuestStore implements GuestRecords {
   public boolean hasForeignKey(UUID guest) throws IOException {
     List<String> own = keyIds();
     try {
-      return !foreignKeysOf(reader.list(guest).decisive(guest), own).isEmpty();
+      return !foreignKeysOf(reader.list(guest).decisive(), own).isEmpty();
     } catch (RecordDirectory.NoDirectoryException e) {
       return false;
     }
@@ -866,7 +848,7 @@ public final class GuestStore implements GuestRecords {
     }
     for (String name : directory.names("")) {
       // Any other file was not written by Leasehold.
-      boolean isMark = name.startsWith(FormerRecord.WITHDRAWN) || RecordName.of(name).isPresent();
+      boolean isMark = RecordName.of(name).isPresent();
       if (!written.contains(name) && (isMark || !SealedFiles.keyIds(directory, name).isEmpty())) {
         directory.remove(name);
       }

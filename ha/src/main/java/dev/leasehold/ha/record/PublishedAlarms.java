@@ -81,7 +81,7 @@ public record PublishedAlarms(List<Problem> problems, boolean canNotify, List<Me
           message.get("since", StoredTime::parse),
           message.get("at", StoredTime::parse),
           message.get("delivered", Boolean::parseBoolean),
-          message.find("summary").orElse(""));
+          message.text("summary"));
     }
   }
 

@@ -66,7 +66,7 @@ final class RecordFormat {
         head.get("paused", Boolean::parseBoolean),
         head.get("end", End::valueOf),
         head.find("halt").flatMap(Halt::of),
-        head.find("arrival", Boolean::parseBoolean).orElse(false));
+        head.get("arrival", Boolean::parseBoolean));
   }
 
   static Fields fields(GuestRecord record) {
@@ -110,19 +110,12 @@ final class RecordFormat {
 
   static GuestRecord parse(Fields head) throws DamagedRecordException {
     List<RecordedLease> held = new ArrayList<>();
-    Optional<UnfitReason> unfit = UnfitReason.parse(head.text("unfit"));
     for (Fields lease : head.items("lease")) {
-      if (lease.find("store").isPresent()) {
-        // A stopped guest keeps its record, which may name a store that the cluster no longer has.
-        // The version of this lease says nothing about a lease of the same name in the lease store.
-        unfit = Optional.of(UnfitReason.ofDisk("it had a lease in a lease store that was removed"));
-      } else {
-        held.add(
-            new RecordedLease(
-                lease.get("name", RecordFormat::leaseName),
-                lease.text("disk"),
-                lease.get("lver", Long::parseLong)));
-      }
+      held.add(
+          new RecordedLease(
+              lease.get("name", RecordFormat::leaseName),
+              lease.text("disk"),
+              lease.get("lver", Long::parseLong)));
     }
     List<PathLinks> paths = new ArrayList<>();
     for (Fields path : head.items("path")) {
@@ -142,7 +135,7 @@ final class RecordFormat {
             DiskIdentity.allIn(head),
             paths,
             head.text("bound"),
-            unfit,
+            UnfitReason.parse(head.text("unfit")),
             head.get("digest", Long::parseLong)),
         runIn(head),
         held,

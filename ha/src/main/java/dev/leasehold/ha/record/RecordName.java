@@ -17,16 +17,21 @@ import java.util.regex.Pattern;
 record RecordName(UUID guest, long epoch, String id, Role role) {
   static final String PREFIX = "record-";
 
+  private static final String UNCONVERTED_PREFIX = "guest-";
+  private static final String GUEST = "([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})";
+  private static final Pattern UNCONVERTED_SHAPE = Pattern.compile(UNCONVERTED_PREFIX + GUEST);
   private static final Pattern SHAPE =
-      Pattern.compile(
-          PREFIX
-              + "([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})-(0|[1-9][0-9]{0,17})-([0-9a-f]{8})"
-              + "(|-[a-z]+)");
+      Pattern.compile(PREFIX + GUEST + "-(0|[1-9][0-9]{0,17})-([0-9a-f]{8})(|-[a-z]+)");
 
   /** What a file is for. */
   enum Role {
     /** A record with its archive. */
     RECORD(""),
+    /**
+     * A record of version 0.5.0, named {@code guest-UUID}, which is refused unread. Version 0.6.0
+     * has converted such a file only on the guest's last host, and a backup can bring one back.
+     */
+    UNCONVERTED(""),
     /** Names the version that a host had seen before an older record appeared. */
     SEEN("-seen"),
     /** Announces the destination of a migration. */
@@ -46,21 +51,31 @@ record RecordName(UUID guest, long epoch, String id, Role role) {
     return new RecordName(guest, version.epoch(), version.id(), Role.RECORD);
   }
 
+  static RecordName unconverted(UUID guest) {
+    return new RecordName(guest, 0, "", Role.UNCONVERTED);
+  }
+
   /** Parses a name; empty if it has another shape. */
   static Optional<RecordName> of(String name) {
+    Matcher unconverted = UNCONVERTED_SHAPE.matcher(name);
+    if (unconverted.matches()) {
+      return Optional.of(unconverted(UUID.fromString(unconverted.group(1))));
+    }
     Matcher parts = SHAPE.matcher(name);
     if (!parts.matches()) {
       return Optional.empty();
     }
     UUID guest = UUID.fromString(parts.group(1));
     return Arrays.stream(Role.values())
-        .filter(role -> role.suffix.equals(parts.group(4)))
+        .filter(role -> role != Role.UNCONVERTED && role.suffix.equals(parts.group(4)))
         .findFirst()
         .map(role -> new RecordName(guest, Long.parseLong(parts.group(2)), parts.group(3), role));
   }
 
   /** Returns the name as the storage has it. */
   String text() {
-    return PREFIX + guest + "-" + epoch + "-" + id + role.suffix;
+    return role == Role.UNCONVERTED
+        ? UNCONVERTED_PREFIX + guest
+        : PREFIX + guest + "-" + epoch + "-" + id + role.suffix;
   }
 }

@@ -28,8 +28,9 @@ import java.util.stream.Stream;
 final class RecordReader {
   static final RecordKind SEEN_KIND = new RecordKind("seen", 1);
 
-  /** The field with the highest serial number of a {@link FormerRecord} that a record replaces. */
-  static final String REPLACED_SERIAL = "replaced_serial";
+  private static final String UNCONVERTED =
+      "it has the format of Leasehold 0.5.0 (to convert it with its definition and firmware state,"
+          + " start the guest once on a host with Leasehold 0.6.0)";
 
   /** How often a guest's files are listed while one of them vanishes before it is read. */
   private static final int MAX_LISTINGS = 4;
@@ -38,13 +39,9 @@ final class RecordReader {
   private final SerialMemory memory;
   private volatile boolean heedsOtherHosts = true;
 
-  /**
-   * The names of a guest's files.
-   *
-   * @param hasFormer whether the guest may have a {@link FormerRecord}
-   */
-  record Names(List<RecordName> all, boolean hasFormer) {
-    static final Names NONE = new Names(List.of(), false);
+  /** The names of a guest's files. */
+  record Names(List<RecordName> all) {
+    static final Names NONE = new Names(List.of());
 
     List<RecordName> of(Role role) {
       return all.stream().filter(it -> it.role() == role).toList();
@@ -62,10 +59,9 @@ final class RecordReader {
     }
 
     /** Returns the names of all files that can make a host refuse the guest's record. */
-    List<String> decisive(UUID guest) {
-      return Stream.concat(
-              candidates().stream().map(RecordName::text),
-              Stream.of(FormerRecord.nameOf(guest)).filter(_ -> hasFormer))
+    List<String> decisive() {
+      return Stream.concat(of(Role.UNCONVERTED).stream(), candidates().stream())
+          .map(RecordName::text)
           .toList();
     }
   }
@@ -74,15 +70,8 @@ final class RecordReader {
    * The newest record of a guest.
    *
    * @param archive is empty unless it was asked for
-   * @param version for a {@link FormerRecord}, the version of the record that it has overtaken
-   * @param replacedSerial see {@link #REPLACED_SERIAL}
    */
-  record Newest(
-      GuestRecord record,
-      GuestArchive archive,
-      RecordVersion version,
-      long replacedSerial,
-      boolean isFormer) {
+  record Newest(GuestRecord record, GuestArchive archive, RecordVersion version) {
     /**
      * Whether this record was written without knowing the last firmware state of its run, which a
      * lower record has. No order can keep both a stop and that state if each has missed the other.
@@ -101,7 +90,7 @@ final class RecordReader {
     }
 
     private Newest with(GuestRecord other, GuestArchive itsArchive) {
-      return new Newest(other, itsArchive, version, replacedSerial, isFormer);
+      return new Newest(other, itsArchive, version);
     }
   }
 
@@ -137,11 +126,19 @@ final class RecordReader {
 
   /** Lists the files of a guest. Needs no key. */
   Names list(UUID guest) throws IOException {
-    return new Names(
-        directory.names(RecordName.PREFIX + guest).stream()
-            .flatMap(name -> RecordName.of(name).stream())
-            .toList(),
-        true);
+    List<RecordName> names = new ArrayList<>();
+    RecordName unconverted = RecordName.unconverted(guest);
+    if (SealedFiles.exists(directory, unconverted.text())) {
+      names.add(unconverted);
+    }
+    names.addAll(namesWithEpoch(guest));
+    return new Names(List.copyOf(names));
+  }
+
+  private List<RecordName> namesWithEpoch(UUID guest) throws IOException {
+    return directory.names(RecordName.PREFIX + guest).stream()
+        .flatMap(name -> RecordName.of(name).stream())
+        .toList();
   }
 
   /**
@@ -170,7 +167,7 @@ final class RecordReader {
 
   /** Reads the announced destinations of the migrations since the guest's newest record. */
   List<Run> arrivals(SealedFiles files, UUID guest) throws IOException {
-    Names names = list(guest);
+    Names names = new Names(namesWithEpoch(guest));
     List<Run> arrivals = new ArrayList<>();
     for (RecordName name : names.of(Role.ARRIVAL)) {
       try {
@@ -196,25 +193,17 @@ final class RecordReader {
       throws IOException {
     // This comes first, or else a write during this call would make its result look like a replay.
     SerialMemory.Seen seen = memory.seenOf(files, guest);
-    Optional<FormerRecord> former = Optional.empty();
-    Optional<String> damage = Optional.empty();
-    try {
-      // A former record is read before the listing, because it is removed after its replacement.
-      if (listed.map(Names::hasFormer).orElse(true)) {
-        former = FormerRecord.read(files, guest, false);
-      }
-    } catch (DamagedRecordException e) {
-      damage = Optional.of(String.valueOf(e.getMessage()));
+    Names names = listed.isPresent() ? listed.get() : list(guest);
+    if (!names.of(Role.UNCONVERTED).isEmpty()) {
+      // That file may be newer than any record beside it.
+      return Optional.of(
+          new Reading(names, seen, Optional.empty(), Optional.of(UNCONVERTED), false));
     }
-    Names names =
-        new Names(
-            (listed.isPresent() ? listed.get() : list(guest)).all(),
-            former.isPresent() || damage.isPresent());
-    if (damage.isPresent() || (names.candidates().isEmpty() && former.isEmpty())) {
-      return Optional.of(new Reading(names, seen, Optional.empty(), damage, false));
+    if (names.candidates().isEmpty()) {
+      return Optional.of(new Reading(names, seen, Optional.empty(), Optional.empty(), false));
     }
     try {
-      Optional<Newest> newest = newestOf(files, names.candidates(), former, withArchive);
+      Optional<Newest> newest = newestOf(files, names.candidates(), withArchive);
       return newest.isEmpty()
           ? Optional.empty()
           : Optional.of(accept(files, names, seen, newest.get()));
@@ -230,12 +219,8 @@ final class RecordReader {
    * the archives that count are read, so a damaged archive in an older file does no harm.
    */
   private static Optional<Newest> newestOf(
-      SealedFiles files,
-      List<RecordName> candidates,
-      Optional<FormerRecord> former,
-      boolean withArchive)
-      throws IOException {
-    if (former.isEmpty() && candidates.size() == 1) {
+      SealedFiles files, List<RecordName> candidates, boolean withArchive) throws IOException {
+    if (candidates.size() == 1) {
       return open(files, candidates.getFirst(), withArchive);
     }
     List<Newest> heads = new ArrayList<>();
@@ -247,13 +232,7 @@ final class RecordReader {
       heads.add(candidate.get());
     }
     heads.sort(Comparator.comparing(Newest::version).reversed());
-    Newest winner = newerOf(heads.stream().findFirst(), former);
-    UUID guest = winner.record().uuid();
-    if (winner.isFormer()) {
-      return withArchive
-          ? FormerRecord.read(files, guest, true).map(it -> overtaking(it, winner.version()))
-          : Optional.of(winner);
-    }
+    Newest winner = heads.getFirst();
     Optional<Newest> whole = withArchive ? reopen(files, winner) : Optional.of(winner);
     Optional<Newest> saved =
         whole.flatMap(it -> heads.stream().filter(it::lacksFirmwareOf).findFirst());
@@ -269,10 +248,6 @@ final class RecordReader {
     return open(files, RecordName.ofRecord(head.record().uuid(), head.version()), true);
   }
 
-  private static Newest overtaking(FormerRecord former, RecordVersion overtaken) {
-    return new Newest(former.record(), former.archive(), overtaken, former.serial(), true);
-  }
-
   private static Optional<Newest> open(SealedFiles files, RecordName name, boolean withArchive)
       throws IOException {
     Optional<SealedFiles.Unsealed> file = files.read(name.text(), withArchive);
@@ -282,19 +257,7 @@ final class RecordReader {
     Fields head = RecordFormat.KIND.decode(file.get().head());
     return Optional.of(
         new Newest(
-            RecordFormat.parse(head),
-            new GuestArchive(file.get().body()),
-            RecordVersion.in(head),
-            head.get(REPLACED_SERIAL, Long::parseLong),
-            false));
-  }
-
-  private static Newest newerOf(Optional<Newest> present, Optional<FormerRecord> former) {
-    return former
-        .filter(
-            it -> present.map(own -> it.isNewerThan(own.record, own.replacedSerial)).orElse(true))
-        .map(it -> overtaking(it, present.map(Newest::version).orElse(RecordVersion.NONE)))
-        .orElseGet(present::orElseThrow);
+            RecordFormat.parse(head), new GuestArchive(file.get().body()), RecordVersion.in(head)));
   }
 
   /** Refuses a record if a newer one was seen, and otherwise remembers it. */
@@ -302,9 +265,7 @@ final class RecordReader {
       throws IOException {
     RecordVersion marked = heedsOtherHosts ? highestMark(files, names) : RecordVersion.NONE;
     RecordVersion highest = Collections.max(List.of(seen.version(), marked, newest.version()));
-    if (highest.isAfter(newest.version())
-        || ((newest.isFormer() || newest.version().equals(seen.version()))
-            && newest.replacedSerial() < seen.formerSerial())) {
+    if (highest.isAfter(newest.version())) {
       String refusal =
           ("%s has seen a newer record of guest %s, so an old one was put back (a start by hand"
                   + " replaces it; after a restore from a backup, see \"leasehold setup"
@@ -312,10 +273,10 @@ final class RecordReader {
               .formatted(
                   highest.equals(seen.version()) ? "this host" : "another host",
                   newest.record().guest().name());
-      boolean isUnmarked = highest.isAfter(marked) && highest.isAfter(newest.version());
-      return new Reading(names, seen, Optional.empty(), Optional.of(refusal), isUnmarked);
+      return new Reading(
+          names, seen, Optional.empty(), Optional.of(refusal), highest.isAfter(marked));
     }
-    memory.remember(files, newest.record(), newest.version(), newest.replacedSerial());
+    memory.remember(files, newest.record(), newest.version());
     boolean isWithdrawn = !names.of(Role.WITHDRAWAL).isEmpty();
     Newest counted =
         isWithdrawn ? newest.with(newest.record().withdrawn(), newest.archive()) : newest;

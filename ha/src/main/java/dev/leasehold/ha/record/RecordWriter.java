@@ -72,8 +72,8 @@ final class RecordWriter {
   void writeRun(SealedFiles files, Reading read, GuestRecord next, GuestArchive archive)
       throws IOException {
     List<RecordName> replaced = new ArrayList<>(read.names().of(Role.WITHDRAWAL));
-    Optional<Newest> updated =
-        read.newest().filter(it -> !it.isFormer() && isUpdateOf(it.record(), next));
+    replaced.addAll(read.names().of(Role.UNCONVERTED));
+    Optional<Newest> updated = read.newest().filter(it -> isUpdateOf(it.record(), next));
     RecordVersion version;
     if (updated.isPresent()) {
       version = versionAfter(updated.get(), next);
@@ -89,7 +89,6 @@ final class RecordWriter {
         // The guest's record is still refused although this process has written one, so a forged or
         // damaged file is left. Removing it first makes a retry fail before it adds another file.
         removeAll(replaced.stream().filter(it -> it.role() != Role.WITHDRAWAL).toList());
-        removeFormer(read, next.uuid());
       }
       RecordVersion first =
           RecordVersion.first(epoch + 1, RecordVersion.rankOf(next, read.record()), next, newId());
@@ -102,9 +101,8 @@ final class RecordWriter {
               : Collections.max(List.of(first, failed.version().next(next, first.id())));
     }
     pending.put(next.uuid(), new Pending(next, version));
-    ownFiles.put(next.uuid(), write(files, read, version, next, archive));
+    ownFiles.put(next.uuid(), write(files, version, next, archive));
     pending.remove(next.uuid());
-    removeFormer(read, next.uuid());
     removeAll(replaced);
   }
 
@@ -125,8 +123,7 @@ final class RecordWriter {
    * succeeded.
    */
   private RecordVersion versionAfter(Newest newest, GuestRecord next) {
-    RecordVersion stored = newest.isFormer() ? converted(newest) : newest.version();
-    RecordVersion base = Collections.max(List.of(stored, pendingOf(next)));
+    RecordVersion base = Collections.max(List.of(newest.version(), pendingOf(next)));
     String id =
         Optional.ofNullable(ownFiles.remove(next.uuid()))
             .filter(it -> it.epoch() == base.epoch())
@@ -181,15 +178,14 @@ final class RecordWriter {
   void writeDefinition(SealedFiles files, Reading read, GuestRecord first, GuestArchive archive)
       throws IOException {
     RecordVersion version = read.seen().version().next(first, newId());
-    ownFiles.put(first.uuid(), write(files, read, version, first, archive));
+    ownFiles.put(first.uuid(), write(files, version, first, archive));
   }
 
   /** Writes a record that was derived from the newest one, in the same epoch. */
   void amend(SealedFiles files, Reading read, GuestRecord next, GuestArchive archive)
       throws IOException {
     RecordVersion version = versionAfter(read.newest().orElseThrow(), next);
-    ownFiles.put(next.uuid(), write(files, read, version, next, archive));
-    removeFormer(read, next.uuid());
+    ownFiles.put(next.uuid(), write(files, version, next, archive));
   }
 
   /**
@@ -198,31 +194,14 @@ final class RecordWriter {
    */
   void amendInPlace(SealedFiles files, Newest newest, GuestRecord next, GuestArchive archive)
       throws IOException {
-    if (newest.isFormer()) {
-      FormerRecord.rewrite(files, next, archive, SerialMemory.after(newest.replacedSerial()));
-    } else {
-      RecordVersion version = newest.version().next(next, newest.version().id());
-      seal(files, version, next, archive, newest.replacedSerial());
-    }
-  }
-
-  /**
-   * Returns the version that a record of 0.5.0 gets in the present format. It begins a new epoch
-   * with the rank 0, so that a new run with the same epoch wins.
-   */
-  private RecordVersion converted(Newest former) {
-    return RecordVersion.first(former.version().epoch() + 1, 0, former.record(), newId());
+    seal(files, newest.version().next(next, newest.version().id()), next, archive);
   }
 
   private static void seal(
-      SealedFiles files,
-      RecordVersion version,
-      GuestRecord next,
-      GuestArchive archive,
-      long replaced)
+      SealedFiles files, RecordVersion version, GuestRecord next, GuestArchive archive)
       throws IOException {
-    Fields head =
-        version.putInto(RecordFormat.fields(next)).put(RecordReader.REPLACED_SERIAL, replaced);
+    // Version 0.6.0 refuses a record without this field, or with a lower value than it has seen.
+    Fields head = version.putInto(RecordFormat.fields(next)).put("replaced_serial", Long.MAX_VALUE);
     files.write(
         RecordName.ofRecord(next.uuid(), version).text(),
         RecordFormat.KIND.encode(head),
@@ -230,29 +209,15 @@ final class RecordWriter {
   }
 
   private RecordName write(
-      SealedFiles files,
-      Reading read,
-      RecordVersion version,
-      GuestRecord next,
-      GuestArchive archive)
+      SealedFiles files, RecordVersion version, GuestRecord next, GuestArchive archive)
       throws IOException {
-    long replaced =
-        Math.max(read.seen().formerSerial(), read.newest().map(Newest::replacedSerial).orElse(0L));
-    seal(files, version, next, archive, replaced);
-    memory.remember(files, next, version, replaced);
+    seal(files, version, next, archive);
+    memory.remember(files, next, version);
     return RecordName.ofRecord(next.uuid(), version);
-  }
-
-  /** Removes a guest's {@link FormerRecord}, which a record in the present format has replaced. */
-  private void removeFormer(Reading read, UUID guest) throws IOException {
-    if (read.names().hasFormer()) {
-      FormerRecord.remove(directory, guest);
-    }
   }
 
   /** Withdraws a guest's record. The next {@link #writeRun} that has listed the mark removes it. */
   void withdraw(UUID guest, Names names) throws IOException {
-    FormerRecord.withdraw(directory, guest);
     // An earlier mark cannot be relied on, because its removal may be under way.
     directory.replace(
         new RecordName(guest, names.epoch(), newId(), Role.WITHDRAWAL).text(), new byte[0]);
@@ -274,7 +239,6 @@ final class RecordWriter {
     for (RecordName name : names.all().stream().sorted(order).toList()) {
       SealedFiles.remove(directory, name.text());
     }
-    FormerRecord.remove(directory, guest);
   }
 
   private void removeAll(List<RecordName> names) throws IOException {
@@ -319,11 +283,9 @@ final class RecordWriter {
   }
 
   /**
-   * Removes the {@linkplain #obsoleteIn obsolete} files of a guest, converts a {@link
-   * FormerRecord}, and marks a replay. Without that mark, a host that has seen less than this one
-   * would accept the old record, and would give the next run an epoch that this host refuses.
-   *
-   * @param read has the guest's archive
+   * Removes the {@linkplain #obsoleteIn obsolete} files of a guest, and marks a replay. Without
+   * that mark, a host that has seen less than this one would accept the old record, and would give
+   * the next run an epoch that this host refuses.
    */
   void tidy(SealedFiles files, UUID guest, Reading read) throws IOException {
     if (read.isUnmarkedReplay()) {
@@ -332,15 +294,6 @@ final class RecordWriter {
           new RecordName(guest, seen.epoch(), newId(), Role.SEEN).text(),
           RecordReader.SEEN_KIND.encode(seen.putInto(new Fields())),
           new byte[0]);
-    }
-    Optional<Newest> newest = read.newest();
-    if (newest.filter(Newest::isFormer).isPresent()) {
-      GuestRecord record = newest.get().record();
-      RecordVersion version = converted(newest.get()).next(record, newId());
-      var _ = write(files, read, version, record, newest.get().archive());
-    }
-    if (newest.isPresent()) {
-      removeFormer(read, guest);
     }
     removeAll(obsoleteIn(read));
   }

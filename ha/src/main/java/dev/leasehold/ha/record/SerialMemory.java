@@ -46,10 +46,11 @@ final class SerialMemory {
    * @param version the highest version; a record with a lower one is a replay
    * @param epoch the highest epoch. It outlasts a restore of the storage, so that no later run gets
    *     the epoch of a record that the restore has discarded
-   * @param formerSerial the highest serial number of a {@link FormerRecord} beside that version
    * @param disks the guest's disks in that version; none if the guest was deleted or forgotten
    */
-  record Seen(RecordVersion version, long epoch, long formerSerial, List<String> disks) {}
+  record Seen(RecordVersion version, long epoch, List<String> disks) {}
+
+  private static final Seen NOTHING_SEEN = new Seen(RecordVersion.NONE, 0, List.of());
 
   private final Optional<Path> directory;
   private final Records records;
@@ -75,8 +76,7 @@ final class SerialMemory {
   Seen seenOf(SealedFiles files, UUID guest) {
     Optional<Fields> note = recall(files.cluster(), RecordName.PREFIX + guest);
     if (note.isEmpty()) {
-      return new Seen(
-          RecordVersion.NONE, 0, highest(files.cluster(), FormerRecord.nameOf(guest)), List.of());
+      return NOTHING_SEEN;
     }
     try {
       if (note.get().get("serial", Long::parseLong) < SUSPECT_EPOCH
@@ -84,13 +84,12 @@ final class SerialMemory {
         return new Seen(
             RecordVersion.in(note.get()),
             note.get().get("serial", Long::parseLong),
-            note.get().get("former", Long::parseLong),
             note.get().all("disk"));
       }
     } catch (DamagedRecordException e) {
       // The next record that is accepted replaces the damaged note.
     }
-    return new Seen(RecordVersion.NONE, 0, 0, List.of());
+    return NOTHING_SEEN;
   }
 
   /** Returns the {@link Seen#disks} of all guests of which this host has seen a record. */
@@ -108,19 +107,13 @@ final class SerialMemory {
   }
 
   /** Remembers the version and the disks of a guest's record, unless a higher one is known. */
-  synchronized void remember(
-      SealedFiles files, GuestRecord record, RecordVersion version, long formerSerial) {
+  synchronized void remember(SealedFiles files, GuestRecord record, RecordVersion version) {
     UUID guest = record.uuid();
     Seen seen = seenOf(files, guest);
     List<String> disks = record.isListed() ? record.guest().disks() : List.of();
     Fields note =
         Collections.max(List.of(version, seen.version()))
             .putInto(new Fields())
-            .put(
-                "former",
-                version.isAfter(seen.version())
-                    ? formerSerial
-                    : Math.max(formerSerial, seen.formerSerial()))
             .putAll("disk", seen.version().isAfter(version) ? seen.disks() : disks)
             .putAll("keys", files.key().ids());
     replace(
@@ -129,16 +122,12 @@ final class SerialMemory {
 
   /** Forgets the versions of all guests' records, so that older records are accepted again. */
   synchronized void forgetGuests() throws IOException {
-    for (String name : records.names(FormerRecord.PREFIX)) {
-      records.remove(name);
-    }
     for (String name : records.names(RecordName.PREFIX)) {
       try {
         Fields note = records.read(name, KIND).orElseGet(Fields::new);
         Fields rest =
             RecordVersion.NONE
                 .putInto(new Fields())
-                .put("former", 0)
                 .putAll("keys", note.all("keys"))
                 .put("cluster", note.text("cluster"))
                 .put("serial", note.text("serial"));

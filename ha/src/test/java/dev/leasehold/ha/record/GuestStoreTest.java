@@ -13,13 +13,11 @@ import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.ha.host.DiskSuccession;
 import dev.leasehold.ha.host.GuestFiles;
-import dev.leasehold.ha.placement.FailoverFacts;
-import dev.leasehold.ha.placement.FailoverForecast;
-import dev.leasehold.ha.placement.Placement.Choice;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.io.LinuxStorage;
@@ -152,35 +150,17 @@ class GuestStoreTest {
   }
 
   @Test
-  void aHostWithVersion050TakesNoGuestsAndLeavesNoCheckPending() throws IOException {
-    store.offer(SampleOffers.of(1, 9000, List.of(WEB), Map.of()));
+  void recordsAndOffersHaveTheFieldsThatThePreviousVersionRequires() throws IOException {
     store.offer(SampleOffers.of(2, 9000, List.of(), Map.of()));
-    assertThat(choiceFor(WEB).isPending()).isTrue();
+    store.keep(WEB, GuestArchive.EMPTY);
 
-    SealedFiles files =
-        new SealedFiles(
-            RecordDirectory.runtime(Path.of(store.directory()), SealedFiles.MAX_BYTES),
-            key,
-            CLUSTER);
-    RecordKind kind = new RecordKind("offer", 1);
-    Fields upgraded = kind.decode(files.head("host-m2").orElseThrow());
-    Fields old = new Fields();
-    upgraded.keys().stream()
-        .filter(field -> !field.equals("record_format"))
-        .forEach(field -> old.putAll(field, upgraded.all(field)));
-    files.write("host-m2", kind.encode(old), new byte[0]);
-
-    Choice choice = choiceFor(WEB);
-    assertThat(choice.isPending()).isFalse();
-    assertThat(choice.target()).isEmpty();
-    assertThat(choice.obstacle().orElseThrow().message())
-        .startsWith("on kvm2: Leasehold 0.5.0 cannot read the records of upgraded hosts; upgrade");
-  }
-
-  private Choice choiceFor(GuestRecord guest) throws IOException {
-    FailoverFacts facts =
-        new FailoverFacts(List.of(guest), store.offers(), Map.of(), _ -> true, _ -> 0, THEN);
-    return new FailoverForecast(facts).choice(guest.uuid()).orElseThrow();
+    Records directory = RecordDirectory.runtime(Path.of(store.directory()), SealedFiles.MAX_BYTES);
+    SealedFiles files = new SealedFiles(directory, key, CLUSTER);
+    Fields offer = new RecordKind("offer", 1).decode(files.head("host-m2").orElseThrow());
+    String name = directory.names(RecordName.PREFIX).getFirst();
+    Fields record = RecordFormat.KIND.decode(files.head(name).orElseThrow());
+    assertThat(offer.text("record_format")).isEqualTo("2");
+    assertThat(record.text("replaced_serial")).isEqualTo(Long.toString(Long.MAX_VALUE));
   }
 
   @Test
@@ -697,26 +677,6 @@ class GuestStoreTest {
             .map(source -> "<disk><source " + source + "/></disk>")
             .collect(Collectors.joining("", head, "</devices></domain>"));
     return Domain.parse(xml, Path.of("/no/libvirt")).orElseThrow();
-  }
-
-  @Test
-  void aRecordWithALeaseInARemovedStoreRestartsNothing() throws IOException {
-    RecordKind kind = new RecordKind("guest", 1);
-    Fields far =
-        new Fields()
-            .put("name", "a")
-            .put("disk", "/web")
-            .put("lver", 5)
-            .put("store", "__LEASEHOLD__" + "0".repeat(32));
-    Fields head = kind.decode(GuestStore.encode(GuestRecord.of(WEB.guest(), WEB.run(), List.of())));
-
-    GuestRecord read = GuestStore.decode(kind.encode(head.putItems("lease", List.of(far))));
-
-    assertThat(read.leases()).isEmpty();
-    assertThat(read.isConsistent()).isFalse();
-    assertThat(read.guest().unfitReason().orElseThrow().message())
-        .contains("store that was removed");
-    assertThat(GuestStore.decode(GuestStore.encode(read))).isEqualTo(read);
   }
 
   @Test

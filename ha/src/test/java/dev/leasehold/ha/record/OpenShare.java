@@ -88,15 +88,6 @@ final class OpenShare {
     files.putAll(copy);
   }
 
-  /** Writes a record as a host of version 0.5.0 does. */
-  void writeFormer(GuestRecord record, long serial) throws IOException {
-    new SealedFiles(records, key, CLUSTER)
-        .write(
-            FormerRecord.nameOf(GUEST),
-            RecordFormat.KIND.encode(RecordFormat.fields(record).put("serial", serial)),
-            ARCHIVE.bytes());
-  }
-
   static String nameOf(long epoch, String suffix) {
     return RecordName.PREFIX + GUEST + "-" + epoch + "-00000000" + suffix;
   }

@@ -131,18 +131,6 @@ class RecordAttackTest {
   }
 
   @Test
-  void aRecordOfTheFormerVersionDoesNotComeBackAfterTheGuestIsForgotten() throws IOException {
-    share.writeFormer(RUNNING, 100);
-    Map<String, byte[]> former = share.copy();
-    amend(kvm1, RUNNING.forgotten());
-
-    share.files.putAll(former);
-    assertThat(kvm2.record(GUEST)).contains(RUNNING.forgotten());
-    share.putBack(former);
-    assertThat(kvm2.record(GUEST)).isEmpty();
-  }
-
-  @Test
   void aHostStillKnowsAStopThatItHasReadDuringAChangeOfTheKey() throws IOException {
     Map<String, byte[]> running = runAndStop();
     share.key = share.key.withNewKey();
@@ -156,28 +144,14 @@ class RecordAttackTest {
   }
 
   @Test
-  void anOldRecordOfTheFormerVersionIsRefusedBesideAnyPresentOne() throws IOException {
-    run(kvm1, runOn(1, 4));
-    share.writeFormer(RUNNING, 100);
-    Map<String, byte[]> running = share.copy();
-    share.files.clear();
-    share.writeFormer(STOPPED, 200);
-    assertThat(kvm2.record(GUEST)).contains(STOPPED);
-
-    share.putBack(running);
-
-    assertThat(kvm2.record(GUEST)).isEmpty();
-  }
-
-  @Test
-  void noFilesPileUpBesideAFormerRecordThatCannotBeRemoved() {
-    String former = FormerRecord.nameOf(GUEST);
-    share.files.put(former, new byte[1]);
+  void noFilesPileUpBesideAnUnconvertedRecordThatCannotBeRemoved() {
+    String unconverted = "guest-" + GUEST;
+    share.files.put(unconverted, new byte[1]);
     share.records =
         new OpenShare.Memory(share.files) {
           @Override
           public void remove(String name) throws IOException {
-            if (name.equals(former)) {
+            if (name.equals(unconverted)) {
               throw new IOException("it is a directory");
             }
             super.remove(name);

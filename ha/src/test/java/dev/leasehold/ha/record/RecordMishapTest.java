@@ -13,18 +13,19 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.ha.record.GuestStore.RefusedFile;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
-import java.util.UUID;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** A guest's record under failed writes, changes of the key, restores, and beside version 0.5.0. */
+/** A guest's record under failed writes, changes of the key, and restores. */
 class RecordMishapTest {
   private static final GuestRecord RUNNING = runOn(1, 5);
   private static final GuestRecord STOPPED = RUNNING.ended(End.ON_PURPOSE);
@@ -73,10 +74,6 @@ class RecordMishapTest {
 
   private static GuestRecord onOverlay(GuestRecord run) {
     return run.withLeases(List.of(new RecordedLease("overlay", "/overlay", 1)));
-  }
-
-  private static GuestRecord attemptOn(GuestRecord lost) {
-    return lost.attempted(lost.leases(), List.of(), Optional.of(SampleRecords.KVM1));
   }
 
   // ---- a lease device without its guard or without room ----
@@ -157,61 +154,31 @@ class RecordMishapTest {
     assertThat(kvm1.record(GUEST)).isEmpty();
   }
 
-  // ---- version 0.5.0 ----
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anUnconvertedRecordIsReportedAndKeptUntilItsGuestRuns(boolean hasAnotherRecord)
+      throws IOException {
+    if (hasAnotherRecord) {
+      run(kvm1, RUNNING);
+      poll(kvm1, "m1");
+    }
+    String name = "guest-" + GUEST;
+    share.files.put(name, new byte[1]);
 
-  @Test
-  void aFormerRecordThatHasLostDoesNotWinOnceTheGuestHasOtherDisks() throws IOException {
-    share.writeFormer(RUNNING, 100);
-    run(kvm2, runOn(2, 6));
-    share.writeFormer(RUNNING, 200);
-    Map<String, byte[]> former =
-        Map.of("guest-" + GUEST, share.records.read("guest-" + GUEST).orElseThrow());
-    poll(kvm2, "m2");
-    run(kvm2, onOverlay(runOn(2, 6)));
+    poll(kvm1, "m1");
 
-    share.files.putAll(former);
-
-    assertThat(kvm2.record(GUEST)).contains(onOverlay(runOn(2, 6)));
-  }
-
-  @Test
-  void aRecordThatAFormerRecordHasOvertakenDoesNotComeBack() throws IOException {
-    run(kvm1, RUNNING);
-    GuestRecord stopped = runOn(2, 6).ended(End.ON_PURPOSE);
-    share.writeFormer(stopped, 100);
-    assertThat(kvm1.record(GUEST)).contains(stopped);
-
-    share.files.remove(FormerRecord.nameOf(GUEST));
-
+    assertThat(kvm1.records()).isEmpty();
     assertThat(kvm1.record(GUEST)).isEmpty();
-  }
+    assertThat(kvm1.hasFile(GUEST)).as("it counts as refused, and not as missing").isTrue();
+    assertThat(kvm1.recordDefinition(RUNNING, OpenShare.ARCHIVE)).isFalse();
+    assertThat(kvm1.survey().refused()).extracting(RefusedFile::path).containsExactly(name);
+    assertThat(kvm1.survey().refused().getFirst().cause()).contains("host with Leasehold 0.6.0");
+    assertThat(share.files).containsKey(name);
 
-  @Test
-  void theStopOfAFormerRecordOutlastsAnAttemptThatHasMissedIt() throws IOException {
-    share.writeFormer(RUNNING, 100);
-    late(() -> amend(kvm1, STOPPED));
-    amend(kvm2, attemptOn(RUNNING));
+    run(kvm2, runOn(2, 6));
 
-    share.files.putAll(held);
-
-    assertThat(kvm2.record(GUEST)).contains(STOPPED);
-  }
-
-  @Test
-  void theRecoveryOfASiteAmendsAFormerRecordInItsOwnFile() throws IOException {
-    share.writeFormer(RUNNING, 100);
-    assertThat(kvm1.record(GUEST)).contains(RUNNING);
-    Map<String, byte[]> restored = share.copy();
-    takesNoNewNames = true;
-
-    assertThat(kvm1.amendRestored(GUEST, it -> it.ended(End.ON_PURPOSE))).isTrue();
-
-    SealedFiles files = new SealedFiles(share.records, share.key, new UUID(1, 1));
-    FormerRecord amended = FormerRecord.read(files, GUEST, true).orElseThrow();
-    assertThat(amended.serial()).isGreaterThan(100);
-    assertThat(amended.archive().bytes()).isEqualTo(OpenShare.ARCHIVE.bytes());
-    assertThat(share.files.keySet()).isEqualTo(restored.keySet());
-    assertThat(kvm2.record(GUEST)).contains(STOPPED);
+    assertThat(kvm1.record(GUEST)).contains(runOn(2, 6));
+    assertThat(kvm1.survey().refused()).isEmpty();
   }
 
   // ---- bait ----

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** The order of a guest's records under late writes, and beside the files of version 0.5.0. */
+/** The order of a guest's records under late writes. */
 class RecordOrderTest {
   private static final UUID CLUSTER = new UUID(1, 1);
   private static final GuestRecord WEB = SampleRecords.of("web");
@@ -357,51 +357,5 @@ class RecordOrderTest {
     kvm2.acceptRestored();
     assertThat(kvm2.record(GUEST)).contains(first);
     assertThat(kvm2.lastSeenDisks()).isEqualTo(Map.of(GUEST, first.guest().disks()));
-  }
-
-  // ---- hosts of 0.5.0 ----
-
-  private void writeFormer(GuestRecord record, long serial) throws IOException {
-    new SealedFiles(share, key, CLUSTER)
-        .write(
-            FormerRecord.nameOf(GUEST),
-            RecordFormat.KIND.encode(RecordFormat.fields(record).put("serial", serial)),
-            new byte[] {1, 2, 3});
-  }
-
-  @Test
-  void aFormerRecordIsConvertedWithItsArchiveAndCannotBeReplayed() throws IOException {
-    writeFormer(runOn(1, 5), 100);
-    Map<String, byte[]> former = Map.copyOf(share.files);
-    assertAllRead(runOn(1, 5));
-    tidy(kvm2, runOn(2, 5));
-    assertThat(share.names(RecordName.PREFIX)).as("only its own host converts it").isEmpty();
-
-    tidy(kvm1, runOn(1, 5));
-
-    assertThat(share.names(FormerRecord.PREFIX)).isEmpty();
-    assertThat(kvm2.kept(GUEST).orElseThrow().archive().bytes()).containsExactly(1, 2, 3);
-    amend(kvm1, runOn(1, 5).ended(End.ON_PURPOSE));
-    share.files.putAll(former);
-    assertAllRead(runOn(1, 5).ended(End.ON_PURPOSE));
-    share.files.keySet().retainAll(former.keySet());
-    assertThat(kvm2.record(GUEST)).isEmpty();
-  }
-
-  @Test
-  void aGuestIsFollowedToAFormerHostAndBack() throws IOException {
-    run(kvm1, runOn(1, 5));
-    writeFormer(runOn(2, 6), 100);
-    assertAllRead(runOn(2, 6));
-    share.replace(FormerRecord.WITHDRAWN + GUEST, new byte[0]);
-    assertAllRead(runOn(2, 6).withdrawn());
-
-    run(kvm3, runOn(3, 7));
-    assertThat(share.files.keySet()).noneMatch(it -> it.matches("(guest|withdrawn)-.*"));
-    writeFormer(runOn(2, 6).ended(End.ON_PURPOSE), 200);
-
-    assertAllRead(runOn(3, 7));
-    tidy(kvm3, runOn(3, 7));
-    assertThat(share.names(FormerRecord.PREFIX)).isEmpty();
   }
 }

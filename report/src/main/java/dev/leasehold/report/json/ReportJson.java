@@ -4,8 +4,6 @@ package dev.leasehold.report.json;
 import com.fasterxml.jackson.annotation.JsonEnumDefaultValue;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonPropertyOrder;
-import com.fasterxml.jackson.annotation.JsonSetter;
-import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -75,7 +73,6 @@ public final class ReportJson {
 
   record Versioned(int version) {}
 
-  /** A daemon of version 0.5.0 omits the members that may be empty. */
   @JsonPropertyOrder("version")
   interface ReportMembers {
     @JsonProperty
@@ -83,12 +80,6 @@ public final class ReportJson {
 
     @JsonProperty("offline_hosts")
     List<Report.OfflineHost> offline();
-
-    @JsonSetter(nulls = Nulls.AS_EMPTY)
-    List<Problem> problemsOfOthers();
-
-    @JsonSetter(nulls = Nulls.AS_EMPTY)
-    List<Report.EndedIncident> endedIncidents();
   }
 
   /**
