@@ -88,9 +88,8 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
         ended.shutdown(false);
         RebindingListener listener = listener(sanlock.get(), all);
         reportServer =
-            ReportServer.start(
-                new ReportServer.Beside(listener.path(), all, ports.tasks(), log::warn),
-                this::report);
+            ReportServer.startWithReport(
+                new ReportServer.Beside(listener.path(), all, ports.tasks(), log::warn), report());
         new SanlockServer(listener, ended, new Side(), ServerLimits.DEFAULT).start();
       }
       service.ready("CANNOT START, refuses everything: " + why);

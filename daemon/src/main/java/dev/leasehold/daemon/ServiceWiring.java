@@ -32,7 +32,7 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter, Daemon
 
   void start(Settings settings) throws IOException {
     if (settings.leases().isEmpty()) {
-      starter.start(() -> new SanlockService(context, Optional.empty()));
+      starter.start(() -> new SanlockService(context, new StatusProvider(view, Optional.empty())));
       return;
     }
     Settings.Leases leases = settings.leases().get();
@@ -118,7 +118,7 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter, Daemon
       throws IOException {
     StatusProvider status = new StatusProvider(view, guests);
     if (config.sanlockSocket().isPresent()) {
-      starter.start(() -> new SanlockService(context, Optional.of(status)));
+      starter.start(() -> new SanlockService(context, status));
     }
     return status;
   }

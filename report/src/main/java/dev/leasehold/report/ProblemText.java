@@ -76,7 +76,7 @@ public final class ProblemText {
       case UNKNOWN -> "NOT KNOWN: ";
       case CRITICAL ->
           switch (problem.kind()) {
-            case RESET_COMING, LEASE_LOST, LEASE_AT_RISK, RUN_AT_RISK -> "";
+            case RESET_COMING, LEASE_LOST, LEASE_AT_RISK -> "";
             case STORAGE_OUTAGE -> "STORAGE OUTAGE: ";
             case STORAGE_FULL -> "STORAGE FULL: ";
             default -> problem.kind().isDowntime() ? "GUESTS DOWN: " : NOT_PROTECTED;
@@ -448,10 +448,6 @@ public final class ProblemText {
           new Words(
               "the daemon %s at %s, and keeps running for %s"
                   .formatted(cause, since(problem), problem.get(Field.HOLDER)));
-      case REPORT_UNAVAILABLE ->
-          new Words(
-              "the daemon's report cannot be read at %s: %s".formatted(file, cause),
-              SPARE_SLOW_DAEMON);
       case DAEMON_DOWN -> new Words(cause, "start it: systemctl start leasehold");
       case DAEMON_UNREACHABLE -> new Words("the daemon of this host cannot be queried: " + cause);
       case STORE_UNREADABLE -> new Words(cause, "check the storage of the lease directory");
@@ -459,10 +455,6 @@ public final class ProblemText {
           new Words(
               "guests may be down: not all leases have been read yet",
               "\"leasehold status\" reads them all");
-      case RUN_AT_RISK ->
-          new Words(
-              (problem.isAlarming() ? "LOST: " : "AT RISK: ") + cause,
-              "check the storage, and whether that process is stopped");
       case GUESTS_STOPPED, RECORD_FAILS, FOREIGN_FILES, JOURNAL_LOST, OTHER -> new Words(cause);
     };
   }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
+import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.LeaderRecord;
-import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSighting;
 import java.util.Map;
@@ -21,7 +21,7 @@ record LiveMembers(Map<Long, DaemonSighting> seen) {
   /** Asks this host's daemon about the lease store. */
   static Optional<DaemonReport> askDaemon(LeaseStore store) {
     LeaseDirectory directory = LeaseDirectory.ofDaemon(store.path());
-    return DaemonInquiry.ask(directory, System.getenv()).reportIfAnswered();
+    return DaemonInquiry.ask(directory).reportIfAnswered();
   }
 
   static LiveMembers of(Optional<DaemonReport> daemon) {

@@ -19,9 +19,8 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.report.hostdaemon.DaemonSocket;
-import dev.leasehold.report.hostdaemon.ReportSocket;
+import dev.leasehold.report.status.StatusSocket;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -185,12 +184,11 @@ public final class MuteCommand extends Subcommand {
   }
 
   private static List<Problem> problemsOfDaemon() throws Failure {
-    Path socket = ReportSocket.beside(DaemonSocket.of(System.getenv()));
-    List<Problem> problems = ReportSocket.read(socket, ANSWER).problems();
-    if (problems.stream().anyMatch(it -> it.kind() == ProblemKind.REPORT_UNAVAILABLE)) {
+    try {
+      return StatusSocket.report(DaemonSocket.of(System.getenv()), ANSWER).problems();
+    } catch (IOException e) {
       throw new Failure(
-          ExitCode.IO_ERROR, "no daemon answers at " + socket + "; \"leasehold status\" says why");
+          ExitCode.IO_ERROR, "no daemon answers on this host; \"leasehold status\" says why", e);
     }
-    return problems;
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
+import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cluster.RunPublisher;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.fault.LeaseFailure;
@@ -24,13 +25,14 @@ import dev.leasehold.linux.OwnName;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.hostdaemon.DaemonAnswer;
-import dev.leasehold.report.hostdaemon.DaemonInquiry;
+import dev.leasehold.report.hostdaemon.DaemonReader;
 import dev.leasehold.report.hostdaemon.DaemonSocket;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.run.WatchdogFire;
 import dev.leasehold.sanlock.client.SanlockClient;
 import java.io.IOException;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 
@@ -59,7 +61,11 @@ final class StoreClaims implements AutoCloseable {
     this.directory = directory;
     this.ioTimeout = ioTimeout;
     this.terminal = terminal;
-    this.daemon = DaemonInquiry.ask(directory, DaemonSocket.environment(files.config()));
+    Map<String, String> environment = DaemonSocket.environment(files.config());
+    DaemonAnswer answer = DaemonInquiry.ask(directory, environment);
+    boolean speaksNoJson =
+        answer instanceof DaemonAnswer.Sanlock || answer instanceof DaemonAnswer.OtherVersion;
+    this.daemon = speaksNoJson ? DaemonReader.ask(directory, environment) : answer;
     this.hostId = ofDaemon().map(DaemonSpace::hostId).orElse(0L);
   }
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.fencing;
 
-import dev.leasehold.cli.local.LocalHost;
+import dev.leasehold.cli.local.DaemonInquiry;
+import dev.leasehold.cli.local.JournaledHolders;
 import dev.leasehold.cli.local.Reports;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cli.view.StatusText;
@@ -34,7 +35,6 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.hostdaemon.DaemonAnswer;
-import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.hostdaemon.DaemonSighting;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.status.Detail;
@@ -104,7 +104,7 @@ public final class FencedCommand extends Subcommand {
 
   /** Reads the hosts from the storage, or fails. */
   static View readHosts(LeaseDirectory directory, Terminal terminal) throws Failure {
-    Reports reports = Reports.fromStorage(directory, terminal);
+    Reports reports = Reports.fromStorage(directory);
     return View.of(reports, Detail.HOSTS, LeaseQuery.NOTHING, terminal).requireCurrent();
   }
 
@@ -234,7 +234,7 @@ public final class FencedCommand extends Subcommand {
             && !HostNames.isRun(host.signed())
             && known.self(boot).filter(it -> it.member().equals(host.member())).isEmpty()
             && RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS).stream()
-                .allMatch(LocalHost.ask(view.directory())::hasLeases));
+                .allMatch(JournaledHolders.read()::hasLeases));
   }
 
   /**
@@ -242,7 +242,7 @@ public final class FencedCommand extends Subcommand {
    * replica of split storage, or if it cannot renew and has asked this host for a promise.
    */
   private static void requireUnheard(View view, List<SeenHost> hosts) throws Failure {
-    DaemonAnswer daemon = wholeAnswer(() -> DaemonInquiry.ask(view.directory(), System.getenv()));
+    DaemonAnswer daemon = wholeAnswer(() -> DaemonInquiry.ask(view.directory()));
     for (SeenHost host : hosts) {
       if (daemon.problems(ProblemKind.STORAGE_SPLIT).stream()
           .filter(split -> Boolean.parseBoolean(split.get(Field.REACHABLE)))
@@ -278,7 +278,7 @@ public final class FencedCommand extends Subcommand {
   static DaemonAnswer wholeAnswer(Supplier<DaemonAnswer> daemon) throws Failure {
     for (int i = 0; i < MAX_INQUIRIES; i++) {
       DaemonAnswer answer = daemon.get();
-      if (LocalHost.isComplete(answer)) {
+      if (answer.isComplete()) {
         return answer;
       }
     }

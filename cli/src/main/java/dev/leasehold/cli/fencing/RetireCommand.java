@@ -3,6 +3,7 @@ package dev.leasehold.cli.fencing;
 
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.GuestStores;
+import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cli.view.View;
 import dev.leasehold.cluster.Heartbeat;
@@ -25,7 +26,6 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.Report;
-import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;

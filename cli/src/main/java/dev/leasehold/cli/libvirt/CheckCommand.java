@@ -4,7 +4,8 @@ package dev.leasehold.cli.libvirt;
 import dev.leasehold.cli.cluster.AcceptedRisks;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.libvirt.CheckLine.Label;
-import dev.leasehold.cli.local.LocalHost;
+import dev.leasehold.cli.local.DaemonInquiry;
+import dev.leasehold.cli.local.DaemonProblems;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -31,7 +32,6 @@ import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.OutageText;
 import dev.leasehold.report.Report;
-import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
@@ -120,7 +120,9 @@ public final class CheckCommand extends Subcommand {
             ? FailoverInquiry.check(leases, files.config(), terminal)
             : FailoverInquiry.missingHere(leases, files.config()));
     findings.addAll(outages(leases, files.config(), host));
-    List<CheckLine> lines = CheckLine.of(LocalHost.ask(leases).problems(), findings, accepted);
+    List<CheckLine> lines =
+        CheckLine.of(
+            DaemonProblems.forCheck(leases, DaemonInquiry.ask(leases)), findings, accepted);
     boolean isSafe = count(lines, Label.UNSAFE) == 0;
     terminal.endProgress();
     if (json) {
@@ -132,9 +134,7 @@ public final class CheckCommand extends Subcommand {
   }
 
   private static Optional<Report> reportOfDaemon(LeaseDirectory leases) {
-    return DaemonInquiry.ask(leases, System.getenv())
-        .reportIfAnswered()
-        .flatMap(DaemonReport::report);
+    return DaemonInquiry.ask(leases).reportIfAnswered().flatMap(DaemonReport::report);
   }
 
   private static boolean survivesOutages(LeaseDirectory leases) {
@@ -202,7 +202,7 @@ public final class CheckCommand extends Subcommand {
 
   /** The addresses that the witnesses have published; none if the lease store cannot be read. */
   private static List<String> witnessAddresses(LeaseDirectory leases, Report.Outage outage) {
-    if (LocalHost.ask(leases).storage() != DaemonInquiry.Responsiveness.SOON) {
+    if (DaemonInquiry.ask(leases).here().filter(it -> !it.isRenewalOverdue()).isEmpty()) {
       return List.of();
     }
     List<String> names =
@@ -219,7 +219,7 @@ public final class CheckCommand extends Subcommand {
 
   /** The host id of this host's daemon, or 0 if it has not joined. */
   private static long hostId(LeaseDirectory leases) {
-    return DaemonInquiry.ask(leases, System.getenv())
+    return DaemonInquiry.ask(leases)
         .here()
         .filter(space -> space.health() != Health.JOINING)
         .map(DaemonSpace::hostId)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -15,7 +16,6 @@ import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.libvirt.leases.OldCopy;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.hostdaemon.DaemonHeld;
-import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import java.util.List;
 import java.util.Optional;
@@ -57,7 +57,7 @@ final class CopyEnd {
   /** Whether this host's daemon says that a process has an exclusive lease for each disk. */
   private static boolean hasAllLeases(Guest guest, LeaseholdConfig config) {
     LeaseDirectory leases = new LeaseDirectory(config.diskLeaseDir(), false);
-    Optional<DaemonReport> daemon = DaemonInquiry.ask(leases, System.getenv()).joined();
+    Optional<DaemonReport> daemon = DaemonInquiry.ask(leases).joined();
     Optional<GuestFiles> files = GuestFiles.of(guest.name());
     if (daemon.isEmpty() || files.isEmpty() || files.get().disks().isEmpty()) {
       return false;

@@ -2,6 +2,7 @@
 package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.cli.cluster.GuestStores;
+import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.Liveness;
@@ -28,7 +29,6 @@ import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSighting;
 import dev.leasehold.storage.Reason;
@@ -138,7 +138,7 @@ public final class FailoverInquiry {
     GuestStore store = GuestStores.readOnly(config.diskLeaseDir());
     try {
       List<CheckResult> findings = new ArrayList<>(foreignKeys(store));
-      Optional<DaemonReport> daemon = DaemonInquiry.ask(leases, System.getenv()).joined();
+      Optional<DaemonReport> daemon = DaemonInquiry.ask(leases).joined();
       if (daemon.isEmpty()) {
         findings.add(unknown("the daemon of this host has not joined", "see \"leasehold status\""));
         return findings;
@@ -170,7 +170,7 @@ public final class FailoverInquiry {
    */
   public static List<Problem> tryConnections(
       LeaseDirectory leases, LeaseholdConfig config, Terminal terminal) {
-    Optional<DaemonReport> daemon = DaemonInquiry.ask(leases, System.getenv()).joined();
+    Optional<DaemonReport> daemon = DaemonInquiry.ask(leases).joined();
     if (daemon.isEmpty()) {
       return List.of();
     }

@@ -3,6 +3,7 @@ package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.GuestStores;
+import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -26,12 +27,9 @@ import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ha.record.Requests;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.linux.Signals;
-import dev.leasehold.report.hostdaemon.DaemonInquiry;
-import dev.leasehold.report.hostdaemon.DaemonReader;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSocket;
-import dev.leasehold.report.hostdaemon.DaemonSpace;
-import dev.leasehold.sanlock.client.SanlockException;
+import dev.leasehold.report.status.StatusSocket;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
@@ -421,16 +419,12 @@ final class Requester {
 
   /** Prints for how long slow storage will pause guests; false if the pause is short. */
   boolean announceLongPause() {
-    DaemonReader daemon = new DaemonReader(DaemonSocket.of(System.getenv()), DaemonReader.LIMIT);
     try {
-      Optional<DaemonSpace> space = daemon.space(new LeaseDirectory(config.diskLeaseDir(), false));
       Optional<String> warning =
-          space.isPresent()
-              ? MigrationPause.warning(daemon.renewals(space.get()))
-              : Optional.empty();
+          MigrationPause.warning(StatusSocket.renewals(DaemonSocket.of(System.getenv())));
       warning.ifPresent(this::printLine);
       return warning.isPresent();
-    } catch (IOException | SanlockException e) {
+    } catch (IOException e) {
       return false; // The request finds out whether the daemon is there.
     }
   }
@@ -461,7 +455,7 @@ final class Requester {
   private DaemonReport daemon() throws IOException {
     LeaseDirectory leases = new LeaseDirectory(config.diskLeaseDir(), false);
     for (int tries = 0; tries < MAX_INQUIRIES; tries++) {
-      Optional<DaemonReport> report = DaemonInquiry.ask(leases, System.getenv()).joined();
+      Optional<DaemonReport> report = DaemonInquiry.ask(leases).joined();
       if (report.isPresent()) {
         return report.get();
       }

@@ -6,23 +6,17 @@ import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.DiskMode;
-import dev.leasehold.engine.holder.HolderLabel;
-import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HolderNote;
-import dev.leasehold.report.hostdaemon.DaemonHeld;
-import dev.leasehold.report.hostdaemon.DaemonReport;
-import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunRecord;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** Describes the leases of this host where no lease file can be read for them. */
+/** Describes the disks of the runs that have no lease files. */
 public final class LocalLeaseLines {
   private LocalLeaseLines() {}
 
@@ -65,40 +59,5 @@ public final class LocalLeaseLines {
             HostName.current(),
             disk.path());
     return new HolderLine(0, 0, shared, 0, Optional.of(note));
-  }
-
-  /** The leases of this host as its daemon reports them. */
-  static List<LeaseLine> ofDaemon(LocalHost host) {
-    Map<String, List<HolderLine>> holders = new TreeMap<>();
-    for (DaemonHeld held : host.daemon().joined().map(DaemonReport::held).orElse(List.of())) {
-      holders.computeIfAbsent(held.lease(), _ -> new ArrayList<>()).add(holder(host, held));
-    }
-    List<LeaseLine> leases = new ArrayList<>();
-    holders.forEach(
-        (name, its) ->
-            leases.add(lease(name, host.lease(name).flatMap(LeaseSnapshot::diskPath), its)));
-    return leases;
-  }
-
-  private static HolderLine holder(LocalHost host, DaemonHeld held) {
-    DaemonReport facts = host.daemon().joined().orElseThrow();
-    DaemonSpace here = facts.here().orElseThrow();
-    Optional<HolderLabel> label = host.label(held.pid());
-    Optional<Instant> since = host.lease(held.lease()).flatMap(LeaseSnapshot::since);
-    HolderNote note =
-        new HolderNote(
-            held.shared(),
-            label.filter(HolderLabel::guest).isPresent(),
-            here.hostId(),
-            here.generation(),
-            0,
-            since.map(Instant::getEpochSecond).orElse(0L),
-            held.pid(),
-            0,
-            label.map(HolderLabel::name).orElse(held.process()),
-            Optional.empty(),
-            facts.hostName(),
-            "");
-    return new HolderLine(here.hostId(), here.generation(), held.shared(), 0, Optional.of(note));
   }
 }

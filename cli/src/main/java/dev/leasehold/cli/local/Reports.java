@@ -3,14 +3,14 @@ package dev.leasehold.cli.local;
 
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.report.hostdaemon.DaemonReader;
+import dev.leasehold.report.Report;
+import dev.leasehold.report.hostdaemon.DaemonAnswer;
 import dev.leasehold.report.hostdaemon.DaemonSocket;
-import dev.leasehold.report.hostdaemon.ReportSocket;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.HostKnowledge;
 import dev.leasehold.report.status.LeaseQuery;
@@ -22,26 +22,25 @@ import dev.leasehold.report.status.StatusSocket.Question;
 import dev.leasehold.report.status.StoreReport;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
  * Gets the reports on one lease directory for a command. They come from this host's daemon. If that
- * gives none, because it is absent, is sanlock's, has another version or does not use the
- * directory, this process runs the same {@link ReportMaker} itself. Not thread-safe.
+ * gives none, as for the directory of a {@code leasehold run}, this process reads the hosts and the
+ * leases itself. Not thread-safe.
  */
 public final class Reports {
-  /** An alarm is announced if its report takes longer than this, because the storage may hang. */
-  private static final long ALARM_SECONDS = 3;
+  private enum Purpose {
+    STATUS,
+    EXPLANATION,
+    ACTION
+  }
 
   private final LeaseDirectory directory;
-  private final Terminal terminal;
-  private final boolean asksDaemon;
+  private final Purpose purpose;
   private final ReportMaker maker;
 
   /**
@@ -54,53 +53,67 @@ public final class Reports {
    *
    * @param directory has the daemon's path of that store, if the command line names it through
    *     links
+   * @param hasStore false if the report says only why this host's daemon gives none
    */
-  public record Reported(LeaseDirectory directory, StatusDocument report) {
+  public record Reported(LeaseDirectory directory, StatusDocument report, boolean hasStore) {
     /** Returns the store that was asked about. */
     public StoreReport store() {
       return report.store();
     }
   }
 
-  private Reports(LeaseDirectory directory, Terminal terminal, boolean asksDaemon) {
+  private Reports(LeaseDirectory directory, Purpose purpose) {
     this.directory = directory;
-    this.terminal = terminal;
-    this.asksDaemon = asksDaemon;
+    this.purpose = purpose;
     this.maker =
         new ReportMaker(directory, ScanMode.COMMAND, HostPorts.storage(), HostPorts.clock());
   }
 
-  /** Returns the reports for a command that only shows something. */
-  public static Reports of(LeaseDirectory directory, Terminal terminal) {
-    return new Reports(directory, terminal, /* asksDaemon= */ !directory.isDefault());
+  /** Returns the reports for {@code status}, which reads no store in place of its daemon. */
+  public static Reports forStatus(LeaseDirectory directory) {
+    return new Reports(directory, Purpose.STATUS);
+  }
+
+  /** Returns the reports for another command that only shows something. */
+  public static Reports of(LeaseDirectory directory) {
+    return new Reports(directory, Purpose.EXPLANATION);
   }
 
   /** Returns the reports for a command that acts on them, and so must read the storage itself. */
-  public static Reports fromStorage(LeaseDirectory directory, Terminal terminal) {
-    return new Reports(directory, terminal, /* asksDaemon= */ false);
+  public static Reports fromStorage(LeaseDirectory directory) {
+    return new Reports(directory, Purpose.ACTION);
   }
 
   /** Returns a report from reads that begin now. A store that cannot be read has a fault in it. */
   public Reported ask(Detail detail, LeaseQuery query) throws Failure {
     known = Optional.empty();
-    Optional<Reported> reported =
-        asksDaemon ? fromDaemon(directory, detail, query) : Optional.empty();
-    if (reported.isPresent()) {
-      return reported.get();
+    if (purpose != Purpose.ACTION && !directory.isDefault()) {
+      Optional<Reported> reported = fromDaemon(directory, detail, query);
+      if (reported.isPresent()) {
+        return reported.get();
+      }
     }
-    LocalHost host = LocalHost.ask(directory);
-    boolean isMonitor = detail == Detail.VERDICT;
-    HostVerdict verdict = isMonitor ? HostVerdict.ofGuests(host) : HostVerdict.of(host);
-    CompletableFuture<Void> alarm =
-        CompletableFuture.runAsync(
-            () -> announce(verdict, detail),
-            CompletableFuture.delayedExecutor(ALARM_SECONDS, TimeUnit.SECONDS));
-    try {
-      known = Optional.of(new CommandKnowledge(host, verdict, isMonitor));
-      return make(known.get(), detail, query);
-    } finally {
-      alarm.cancel(false);
+    DaemonAnswer daemon = DaemonInquiry.ask(directory);
+    List<Problem> problems = DaemonProblems.of(directory, daemon);
+    boolean isOwnStatus =
+        purpose == Purpose.STATUS && directory.origin() == LeaseDirectory.Origin.DAEMON;
+    if (isOwnStatus && daemon instanceof DaemonAnswer.Sanlock && problems.isEmpty()) {
+      problems = List.of(DaemonProblems.ofSanlock(directory));
     }
+    HostKnowledge host = DirectKnowledge.of(directory, daemon, problems);
+    // The storage may hang, and an alarm must not wait for it.
+    boolean isUrgent =
+        problems.stream()
+            .anyMatch(
+                it ->
+                    it.kind() == ProblemKind.DAEMON_DOWN
+                        || (detail == Detail.VERDICT && it.isAlarming()));
+    if ((isOwnStatus && daemon.here().isEmpty()) || (purpose == Purpose.STATUS && isUrgent)) {
+      StatusDocument report = StatusDocument.ofProblems(host, HostPorts.clock().wallTime());
+      return new Reported(directory, report, /* hasStore= */ false);
+    }
+    known = Optional.of(host);
+    return make(host, detail, query);
   }
 
   /** Reads the hosts again, in the same way as for the last report. */
@@ -110,21 +123,12 @@ public final class Reports {
         : ask(Detail.HOSTS, LeaseQuery.NOTHING);
   }
 
-  private void announce(HostVerdict verdict, Detail detail) {
-    if (detail == Detail.STATUS || detail == Detail.ALL_LEASES) {
-      verdict
-          .danger()
-          .ifPresent(
-              it -> terminal.printError(it.labelled() + "\nThe storage is still being read."));
-    }
-  }
-
   private Reported make(HostKnowledge host, Detail detail, LeaseQuery query) throws Failure {
     try {
       Question question = new Question(directory.path(), detail, query);
       return maker
           .answer(question, host, () -> host, Optional.empty(), () -> {})
-          .map(report -> new Reported(directory, report))
+          .map(report -> new Reported(directory, report, /* hasStore= */ true))
           .orElseThrow(() -> new IOException("the search of its leases has taken too long"));
     } catch (IOException e) {
       throw new Failure(
@@ -138,19 +142,18 @@ public final class Reports {
   static Optional<Reported> fromDaemon(LeaseDirectory directory, Detail detail, LeaseQuery query) {
     Path socket = DaemonSocket.of(System.getenv());
     Function<String, Optional<StatusDocument>> ask =
-        store -> StatusSocket.ask(socket, new Question(store, detail, query), DaemonReader.LIMIT);
+        store -> StatusSocket.ask(socket, new Question(store, detail, query));
     long began = System.nanoTime();
     String path = directory.path();
     Optional<StatusDocument> report = ask.apply(path);
     boolean hasDeclined =
-        report.isEmpty()
-            && System.nanoTime() - began < DaemonReader.LIMIT.toNanos()
-            && Files.isWritable(StatusSocket.beside(socket));
+        report.isEmpty() && System.nanoTime() - began < StatusSocket.LIMIT.toNanos();
     if (hasDeclined && directory.origin() == LeaseDirectory.Origin.NAMED) {
       Optional<String> store =
-          ReportSocket.read(ReportSocket.beside(socket), DaemonReader.LIMIT).stores().stream()
-              .map(StoreAddress::path)
-              .findFirst();
+          reportOfDaemon().flatMap(it -> it.stores().stream().findFirst()).map(StoreAddress::path);
+      if (store.isEmpty()) {
+        return Optional.empty();
+      }
       Optional<String> other = StoreLinks.storeAt(path, store);
       // If the links lead onto storage that hangs, the user is told about the store that hangs.
       report =
@@ -161,12 +164,21 @@ public final class Reports {
               .filter(it -> other.isPresent() || it.store().hangs());
     }
     return report.map(
-        it -> new Reported(new LeaseDirectory(it.leaseDir(), directory.origin()), it));
+        it ->
+            new Reported(
+                new LeaseDirectory(it.leaseDir(), directory.origin()), it, /* hasStore= */ true));
   }
 
   /** Returns the problems that this host's daemon reports, without any access to the storage. */
   public static List<Problem> problemsOfDaemon() {
-    Path socket = ReportSocket.beside(DaemonSocket.of(System.getenv()));
-    return ReportSocket.read(socket, DaemonReader.LIMIT).problems();
+    return reportOfDaemon().map(Report::problems).orElse(List.of());
+  }
+
+  private static Optional<Report> reportOfDaemon() {
+    try {
+      return Optional.of(StatusSocket.report(DaemonSocket.of(System.getenv()), StatusSocket.LIMIT));
+    } catch (IOException e) {
+      return Optional.empty();
+    }
   }
 }

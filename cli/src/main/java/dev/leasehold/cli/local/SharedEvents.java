@@ -17,7 +17,6 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.daemon.files.SealedHistory;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
-import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.status.StoreReport;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.storage.Reason;
@@ -65,7 +64,7 @@ record SharedEvents(
         return unreadable("this host has not joined the lease store");
       }
       Optional<StoreReport> report = WatchedRead.reported(store);
-      if (report.map(StoreReport::hangs).orElseGet(() -> LocalHost.ask(store).storageHangs())) {
+      if (report.filter(StoreReport::hangs).isPresent()) {
         return unreadable(StoreReport.Fault.hanging(store.path()).message());
       }
       Set<Long> live =

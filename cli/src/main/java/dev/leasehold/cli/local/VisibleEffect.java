@@ -20,7 +20,6 @@ import java.util.function.Supplier;
  * stored, so a daemon that is absent, hangs or cannot read the storage is not waited for.
  */
 public final class VisibleEffect {
-  private static final Duration ANSWER = Duration.ofSeconds(3);
   private static final Duration PAUSE = Duration.ofMillis(250);
 
   /** This covers two of the daemon's longest pauses between reads of the records. */
@@ -81,7 +80,7 @@ public final class VisibleEffect {
   public static Optional<Report> freshReport(String store) {
     StatusSocket.Question question =
         new StatusSocket.Question(store, Detail.GUESTS, LeaseQuery.NOTHING);
-    return StatusSocket.ask(DaemonSocket.of(System.getenv()), question, ANSWER)
+    return StatusSocket.ask(DaemonSocket.of(System.getenv()), question)
         .filter(full -> full.fault().isEmpty())
         .flatMap(StatusDocument::report);
   }

@@ -49,11 +49,7 @@ public final class WatchedRead {
   public static <E extends Exception> Optional<String> of(LeaseholdConfig config, Read<E> read)
       throws Failure, E {
     LeaseDirectory store = LeaseDirectory.ofDaemon(config.diskLeaseDir());
-    Optional<StoreReport> reported = reported(store);
-    if (reported.isEmpty() && LocalHost.ask(store).storageHangs()) {
-      return Optional.of(StoreReport.Fault.hanging(store.path()).message());
-    }
-    Optional<String> outage = reported.flatMap(WatchedRead::outage);
+    Optional<String> outage = reported(store).flatMap(WatchedRead::outage);
     return outage.isPresent() ? outage : begin(store, read);
   }
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.setup;
 
-import dev.leasehold.cli.local.LocalHost;
+import dev.leasehold.cli.local.DaemonInquiry;
+import dev.leasehold.cli.local.JournaledHolders;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.StoreSwitch;
 import dev.leasehold.cluster.config.ConfigFiles;
@@ -21,7 +22,6 @@ import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.libvirt.check.Doctor;
 import dev.leasehold.libvirt.check.HostEnvironment;
 import dev.leasehold.libvirt.check.LockSocket;
-import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -132,7 +132,7 @@ record LibvirtPart(HostPrograms programs) {
    * the holders end, so hosts in the new directory could start the same guests.
    */
   static void requireNoHoldersElsewhere(LeaseDirectory directory) throws Failure {
-    HolderNames holders = LocalHost.ask(directory).elsewhere();
+    HolderNames holders = JournaledHolders.read().elsewhere(directory);
     if (!holders.isEmpty()) {
       String them = holders.pronoun();
       throw new Failure(
@@ -186,13 +186,13 @@ record LibvirtPart(HostPrograms programs) {
       plan.step("libvirt is restarted; guests keep running", _ -> restartLibvirt());
     }
     // The daemon gives these leases by itself, so the steps have no work of their own.
-    withoutLeases(leases)
+    withoutLeases()
         .forEach(guest -> plan.announce("guest " + guest + " gets its leases while it runs"));
   }
 
   /** Guests that run and write to disks, and have no leases of the daemon. */
-  static List<String> withoutLeases(LeaseDirectory directory) {
-    LocalHost host = LocalHost.ask(directory);
+  static List<String> withoutLeases() {
+    JournaledHolders host = JournaledHolders.read();
     return RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS).stream()
         .filter(guest -> !host.hasLeases(guest))
         .map(RunningGuest::name)
@@ -203,8 +203,8 @@ record LibvirtPart(HostPrograms programs) {
    * Fails if guests or other holders run here. The daemon would not stop while leases are held, and
    * guests would keep running unprotected.
    */
-  static void requireNoHolders(LeaseDirectory directory) throws Failure {
-    HolderNames holders = LocalHost.ask(directory).allHolders();
+  static void requireNoHolders() throws Failure {
+    HolderNames holders = JournaledHolders.read().allHolders();
     RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS)
         .forEach(guest -> holders.addGuest(guest.name()));
     if (!holders.isEmpty()) {

@@ -3,7 +3,7 @@ package dev.leasehold.cli.setup;
 
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.libvirt.FailoverInquiry;
-import dev.leasehold.cli.local.LocalHost;
+import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -24,7 +24,6 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonAnswer;
-import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import java.io.IOException;
@@ -103,7 +102,7 @@ record Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
       await(Duration.ofSeconds(4L * config.ioTimeout() + 20), this::areSshKeysExchanged);
     }
     HostPrograms.Result status = statusOnceOthersAreProtected();
-    List<String> guests = joined ? List.of() : LibvirtPart.withoutLeases(leases);
+    List<String> guests = joined ? List.of() : LibvirtPart.withoutLeases();
     if (!guests.isEmpty()) {
       terminal.printError(
           "still without leases: "
@@ -173,7 +172,7 @@ record Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
   private boolean haveGuestsSettled(DaemonAnswer daemon) {
     return !daemon.problems(ProblemKind.SPLIT_BRAIN).isEmpty()
         || (daemon.problems(ProblemKind.GUEST_WITHOUT_LEASES).isEmpty()
-            && LibvirtPart.withoutLeases(leases).isEmpty());
+            && LibvirtPart.withoutLeases().isEmpty());
   }
 
   private boolean hasSettled(DaemonAnswer daemon, LeaseholdConfig config) {
@@ -268,7 +267,7 @@ record Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
   }
 
   private DaemonAnswer ask() {
-    return DaemonInquiry.ask(leases, System.getenv());
+    return DaemonInquiry.ask(leases);
   }
 
   private DaemonAnswer await(Duration timeout, Predicate<DaemonAnswer> condition) {
@@ -284,7 +283,7 @@ record Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
     long end = System.nanoTime() + timeout.toNanos();
     while (true) {
       DaemonAnswer answer = daemon.get();
-      if ((LocalHost.isComplete(answer) && condition.test(answer)) || System.nanoTime() >= end) {
+      if ((answer.isComplete() && condition.test(answer)) || System.nanoTime() >= end) {
         return answer;
       }
       HostPorts.pause().sleep(POLL);

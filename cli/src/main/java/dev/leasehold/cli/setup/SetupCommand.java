@@ -242,7 +242,7 @@ public final class SetupCommand extends Subcommand {
   }
 
   private int remove(LeaseDirectory leases, Terminal terminal) throws Failure {
-    LibvirtPart.requireNoHolders(leases);
+    LibvirtPart.requireNoHolders();
     SetupHost machine = machine(HostName.current(), OptionalInt.empty());
     Plan plan = new Plan();
     new LibvirtPart(programs).addRemovalTo(plan, machine);
@@ -259,7 +259,7 @@ public final class SetupCommand extends Subcommand {
       return ExitCode.NO.number();
     }
     // Check again, because the user may have taken long to answer.
-    LibvirtPart.requireNoHolders(leases);
+    LibvirtPart.requireNoHolders();
     plan.execute(terminal, () -> {});
     terminal.print("Done.\n");
     return ExitCode.OK.number();

@@ -2,6 +2,7 @@
 package dev.leasehold.cli.view;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cli.local.Reports;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.fault.Problem;
@@ -18,7 +19,6 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.libvirt.check.ConfinementCheck;
 import dev.leasehold.libvirt.check.SymbolicLinkCheck;
 import dev.leasehold.report.ProblemText;
-import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.Headline;
@@ -46,6 +46,10 @@ import picocli.CommandLine.Option;
         is alive while it writes heartbeats, unresponsive when they are overdue, and
         down when its leases have expired. The command changes nothing.
 
+        If this host's daemon does not answer, the command says only that, and what it
+        means for the guests. For a --lease-dir that the daemon does not use, it lists
+        the hosts and the leases.
+
         The exit code is 1 if guests are down or not protected, or if this host is not
         ready, and else 0. With --monitor there is one line, and the codes are those of
         Nagios: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.
@@ -57,7 +61,7 @@ import picocli.CommandLine.Option;
           leasehold status --monitor
               The same in one line, as a check of Nagios.
           leasehold status --lease-dir /mnt/share/leases --json
-              The same for a shared directory, for a program to read.
+              The hosts and leases of a shared directory, for a program to read.
         """)
 public final class StatusCommand extends Subcommand {
 
@@ -81,8 +85,8 @@ public final class StatusCommand extends Subcommand {
   @Option(
       names = "--wait",
       description =
-          "Watch the heartbeats even if the first line is an alarm, for example because the"
-              + " daemon does not run. Without this option an alarm is shown at once.")
+          "Watch the heartbeats even if the first line is an alarm. Without this option an alarm is"
+              + " shown at once.")
   boolean waitInAlarm;
 
   @Option(
@@ -101,7 +105,7 @@ public final class StatusCommand extends Subcommand {
     LeaseDirectory directory = LeaseDirectories.toInspect(leaseDir, DaemonInquiry::uses);
     if (monitor) {
       // A View scans the records of runs. Any user can make that scan fail, and so hide an alarm.
-      Reports reports = Reports.of(directory, terminal);
+      Reports reports = Reports.forStatus(directory);
       StatusDocument report = reports.ask(Detail.VERDICT, LeaseQuery.NOTHING).report();
       Headline headline = report.verdict();
       String action =
@@ -116,7 +120,7 @@ public final class StatusCommand extends Subcommand {
       return printForMonitor(terminal, headline.level(), headline.line() + action);
     }
     Detail detail = all || json ? Detail.ALL_LEASES : Detail.STATUS;
-    View view = View.of(directory, detail, terminal);
+    View view = View.of(Reports.forStatus(directory), detail, LeaseQuery.NOTHING, terminal);
     boolean isUrgent = !waitInAlarm && view.report().verdict().level().isAlarming();
     if (!noWait && !isUrgent && watchHosts(view)) {
       view = view.again(detail, LeaseQuery.NOTHING);

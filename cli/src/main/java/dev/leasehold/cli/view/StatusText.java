@@ -44,11 +44,16 @@ public final class StatusText {
   static String of(View view, boolean all) {
     StatusDocument report = view.report();
     Instant now = HostPorts.clock().wallTime();
+    String headline = report.verdict().line() + "\n";
+    String problems = ProblemLines.of(report.incidents(), report.verdict(), all, now);
+    if (!view.hasStore()) {
+      return problems.isEmpty() ? headline : headline + "\n" + problems;
+    }
     boolean isCurrent = view.fault().isEmpty();
     String noHosts = isCurrent && !view.directory().isDefault() ? "no hosts\n" : "";
     return Stream.of(
-            report.verdict().line() + "\n",
-            ProblemLines.of(report.incidents(), report.verdict(), all, now),
+            headline,
+            problems,
             notCurrent(view.staleness()),
             HostTable.of(view, now).orElse(noHosts),
             view.clusterReport()
@@ -63,8 +68,8 @@ public final class StatusText {
   }
 
   /**
-   * Lists the holders that only their leases tell of: runs, and the guests of hosts without HA.
-   * Leases that could hide such a holder are counted.
+   * Lists the holders that only their leases tell of: runs, and the guests of hosts with only
+   * locks. Leases that could hide such a holder are counted.
    */
   private static String otherHolders(View view) {
     Set<String> recorded =
@@ -217,9 +222,7 @@ public final class StatusText {
     if (daemon.whyMute().isPresent()) {
       return "not known, since the daemon did not answer";
     }
-    return view.directory().origin() == LeaseDirectory.Origin.DAEMON
-        ? "none armed, since no daemon runs: nothing resets this host"
-        : NOBODY;
+    return NOBODY;
   }
 
   /**

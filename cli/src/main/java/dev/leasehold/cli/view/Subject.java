@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cli.local.Reports;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LastStart;
@@ -37,7 +38,6 @@ import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.Report;
-import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.LeaseQuery;
 import dev.leasehold.run.local.LocalRuns;
@@ -114,7 +114,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     List<String> leases = new ArrayList<>(List.of(lease));
     definedLeases().ifPresent(leases::addAll);
     LeaseQuery query = new LeaseQuery(leases, Optional.of(operand).filter(_ -> !isPath()));
-    return View.of(Reports.of(directory, terminal), Detail.QUERY, query, terminal);
+    return View.of(Reports.of(directory), Detail.QUERY, query, terminal);
   }
 
   private static Subject ofDisk(LeaseDirectory directory, String operand, String disk) {

@@ -50,6 +50,7 @@ public final class View {
   private final Terminal terminal;
   private final LeaseDirectory directory;
   private final StatusDocument report;
+  private final boolean hasStore;
   private final StoreReport store;
   private final OwnRuns runs;
   private final List<LeaseLine> leases = new ArrayList<>();
@@ -65,6 +66,7 @@ public final class View {
     this.terminal = terminal;
     this.directory = reported.directory();
     this.report = reported.report();
+    this.hasStore = reported.hasStore();
     // The lease of a "leasehold run" names no disk at first, so the run's record supplies it.
     StoreReport read = reported.store();
     this.store = read.with(read.leases().stream().map(runs::withDisk).toList());
@@ -76,7 +78,7 @@ public final class View {
 
   /** Gets a report on a directory. A directory that cannot be read has a {@link #fault}. */
   public static View of(LeaseDirectory directory, Detail detail, Terminal terminal) throws Failure {
-    return of(Reports.of(directory, terminal), detail, LeaseQuery.NOTHING, terminal);
+    return of(Reports.of(directory), detail, LeaseQuery.NOTHING, terminal);
   }
 
   /** Gets the next of these reports. */
@@ -105,6 +107,11 @@ public final class View {
 
   public StoreReport store() {
     return store;
+  }
+
+  /** False if the report says only why this host's daemon gives none. */
+  boolean hasStore() {
+    return hasStore;
   }
 
   /** The guests and the problems of the cluster, if this view is that of its lease store. */

@@ -196,7 +196,7 @@ public final class WhyCommand extends Subcommand {
             switch (it.kind()) {
               case NOT_READY -> true;
               // The subject's own leases tell whether these kinds concern it.
-              case STORE_UNREADABLE, LEASES_UNREAD, RUN_AT_RISK, HOST_SILENT -> false;
+              case STORE_UNREADABLE, LEASES_UNREAD, HOST_SILENT -> false;
               default ->
                   it.isDanger()
                       || (it.needsAttention() && !it.kind().isDowntime() && !isAbout(it, subject));

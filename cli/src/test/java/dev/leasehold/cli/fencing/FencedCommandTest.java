@@ -9,9 +9,7 @@ import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonAnswer;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
-import dev.leasehold.report.hostdaemon.ReportSocket;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
@@ -31,15 +29,15 @@ class FencedCommandTest {
   @Test
   void aDaemonThatRunsMustSayWhichHostsItHasHeard() throws Failure {
     DaemonAnswer mute = new DaemonAnswer.NoAnswer(dir, false, "no answer within 3 s");
-    DaemonAnswer partial =
-        answerWith(ReportSocket.read(dir.resolve("report.sock"), Duration.ofSeconds(30)));
-    for (DaemonAnswer answer : List.of(mute, partial)) {
+    DaemonAnswer older = new DaemonAnswer.OtherVersion(dir);
+    for (DaemonAnswer answer : List.of(mute, older)) {
       assertThatThrownBy(() -> FencedCommand.wholeAnswer(() -> answer))
           .hasMessageContaining("Nothing was changed");
     }
     DaemonAnswer whole = answerWith(new Report.Builder("kvm1").build());
-    for (DaemonAnswer last : List.of(whole, new DaemonAnswer.Absent(dir))) {
-      Iterator<DaemonAnswer> answers = List.of(mute, partial, last).iterator();
+    for (DaemonAnswer last :
+        List.of(whole, new DaemonAnswer.Absent(dir), new DaemonAnswer.Sanlock(dir))) {
+      Iterator<DaemonAnswer> answers = List.of(mute, older, last).iterator();
       assertThat(FencedCommand.wholeAnswer(answers::next)).isEqualTo(last);
     }
   }

@@ -17,7 +17,7 @@ class AdviceTest {
   private static final Instant NOW = Instant.parse("2026-06-01T12:10:00Z");
 
   private static String remedy(boolean mayRenew, int secondsLeft) {
-    return new LocalHost.Abandoned(
+    return new JournaledHolders.Abandoned(
             true, mayRenew, new HolderNames(), NOW.plusSeconds(secondsLeft), true)
         .remedy(NOW);
   }
@@ -44,8 +44,7 @@ class AdviceTest {
   void aDaemonThatMayStillRenewIsNotToBeRestarted() {
     String restart = "systemctl restart leasehold";
     assertThat(remedy(true, 30)).doesNotContain(restart);
-    assertThat(ProblemText.remedy(ProblemKind.REPORT_UNAVAILABLE.problem()))
-        .doesNotContain(restart);
+    assertThat(ProblemText.SPARE_SLOW_DAEMON).doesNotContain(restart);
     assertThat(remedy(false, 30)).endsWith(restart);
     assertThat(remedy(true, -1)).endsWith(restart);
   }

@@ -3,8 +3,6 @@ package dev.leasehold.cli.view;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cli.local.CommandReports;
-import dev.leasehold.cli.local.LocalHost;
 import dev.leasehold.cli.local.OwnRuns;
 import dev.leasehold.cli.local.Reports;
 import dev.leasehold.cluster.fault.Problem;
@@ -12,25 +10,32 @@ import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
+import dev.leasehold.console.area.HolderLine;
+import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.DiskMode;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.lease.Member;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
-import dev.leasehold.report.hostdaemon.DaemonAnswer;
-import dev.leasehold.report.hostdaemon.DaemonHeld;
-import dev.leasehold.report.hostdaemon.DaemonInquiry.Responsiveness;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.Headline;
+import dev.leasehold.report.status.HostKnowledge;
 import dev.leasehold.report.status.Incident;
 import dev.leasehold.report.status.Incidents;
+import dev.leasehold.report.status.LeaseQuery;
+import dev.leasehold.report.status.ReportMaker;
+import dev.leasehold.report.status.ScanMode;
 import dev.leasehold.report.status.StatusDocument;
+import dev.leasehold.report.status.StatusSocket;
 import dev.leasehold.report.verdict.LeaseUsage;
+import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.run.local.RunRecord;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -88,23 +93,67 @@ class StatusTextTest {
             List.of(here),
             Optional.of(here),
             Map.of(),
-            List.of(new DaemonHeld(OWN, false, 1, "")),
+            List.of(),
             "",
             "",
             Optional.of(report.build()),
             0);
-    DaemonAnswer daemon = new DaemonAnswer.Answered(leases.resolve("sanlock.sock"), facts);
-    LocalHost host =
-        new LocalHost(directory, daemon, Optional.empty(), Responsiveness.SOON, List.of());
+    HostKnowledge host = new Joined(directory, Optional.of(facts), Optional.empty());
     PrintStream nowhere =
         new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);
     Terminal terminal = new Terminal(nowhere, nowhere, true);
-    StatusDocument made = CommandReports.of(host, all ? Detail.ALL_LEASES : Detail.STATUS);
+    Detail detail = all ? Detail.ALL_LEASES : Detail.STATUS;
+    StatusDocument made =
+        new ReportMaker(directory, ScanMode.COMMAND, HostPorts.storage(), HostPorts.clock())
+            .answer(
+                new StatusSocket.Question(directory.path(), detail, LeaseQuery.NOTHING),
+                host,
+                () -> host,
+                Optional.empty(),
+                () -> {})
+            .orElseThrow();
     return new View(
-        Reports.of(directory, terminal),
-        new Reports.Reported(directory, made),
+        Reports.of(directory),
+        new Reports.Reported(directory, made, true),
         new OwnRuns(runs),
         terminal);
+  }
+
+  /** A daemon that has joined as host id 1, and holds the lease {@link #OWN}. */
+  private record Joined(
+      LeaseDirectory store, Optional<DaemonReport> facts, Optional<String> whyMute)
+      implements HostKnowledge {
+    @Override
+    public boolean mayRead() {
+      return true;
+    }
+
+    @Override
+    public boolean hasWritten(Member member, String ownerName) {
+      return true;
+    }
+
+    @Override
+    public List<SeenHost> hosts(List<SeenHost> read) {
+      return List.of(SeenHost.ofDaemon(facts.orElseThrow(), HostPorts.clock()));
+    }
+
+    @Override
+    public List<LeaseLine> held(List<LeaseLine> read) {
+      List<HolderLine> holders = List.of(new HolderLine(1, 1, false, 0, Optional.empty()));
+      return List.of(
+          new LeaseLine(OWN, Optional.empty(), List.of(), holders, false, Optional.empty()));
+    }
+
+    @Override
+    public List<Problem> problems(boolean isReadStuck, Instant now) {
+      return List.of();
+    }
+
+    @Override
+    public LeaseUsage usage(boolean isReadStuck) {
+      return new LeaseUsage(true, "protected");
+    }
   }
 
   private static long listedLeases(String status) {

@@ -277,9 +277,6 @@ public enum ProblemKind {
   /** The daemon was told to exit, and keeps running while leases are in use. */
   DAEMON_ENDING(WARNING, DAEMON),
 
-  /** The daemon answers at the sanlock socket, but the command could not read its report. */
-  REPORT_UNAVAILABLE(UNKNOWN, DAEMON),
-
   /** No daemon runs on a host that needs one. */
   DAEMON_DOWN(CRITICAL, DAEMON),
 
@@ -291,9 +288,6 @@ public enum ProblemKind {
 
   /** Guests may be down, and the status page has not read all leases yet. */
   LEASES_UNREAD(WARNING, DAEMON),
-
-  /** A "leasehold run" does not renew its leases. It is critical once they are lost. */
-  RUN_AT_RISK(WARNING, DAEMON),
 
   /** The daemon has reported a kind that this version of the command does not know. */
   OTHER(WARNING, DAEMON);

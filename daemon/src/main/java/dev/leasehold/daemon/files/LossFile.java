@@ -11,7 +11,6 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.report.LossReport;
 import dev.leasehold.report.LossReport.Stopped;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,15 +29,6 @@ public final class LossFile {
   public static void write(Records directory, List<LossReport> losses) throws IOException {
     Fields fields = new Fields().putItems("loss", losses.stream().map(LossFile::fields).toList());
     directory.replace(FILE, KIND.encode(fields));
-  }
-
-  /**
-   * The losses on this host, oldest first.
-   *
-   * @param socket the daemon's sanlock socket, beside which the file lies
-   */
-  public static List<LossReport> read(Path socket) {
-    return of(JournalFile.recordsIn(socket.resolveSibling(".")));
   }
 
   /** Returns the losses in the daemon's run directory; none if the file cannot be read. */

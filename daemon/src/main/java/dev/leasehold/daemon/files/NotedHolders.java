@@ -104,11 +104,6 @@ public record NotedHolders(boolean running, boolean guarded, Resumption left) {
     return left.lockspaces().stream().map(space -> space.spec().path()).toList();
   }
 
-  /** Returns the leases that were held in a lockspace. */
-  public List<LeaseSnapshot> leases(String lockspacePath) {
-    return left.resources().leases().stream().filter(heldIn(lockspacePath)).toList();
-  }
-
   private Predicate<LeaseSnapshot> heldIn(String lockspacePath) {
     Optional<Name> name = space(lockspacePath).map(space -> space.spec().name());
     return lease ->

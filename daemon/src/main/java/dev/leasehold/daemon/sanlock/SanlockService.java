@@ -34,7 +34,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * The sanlock socket of a daemon (docs/spec/wire.md 1.1), and the report sockets beside it. If
+ * The sanlock socket of a daemon (docs/spec/wire.md 1.1), and the status socket beside it. If
  * systemd listens at the sanlock socket, the service uses systemd's descriptor.
  */
 public final class SanlockService extends Service {
@@ -54,16 +54,14 @@ public final class SanlockService extends Service {
   private volatile Optional<SanlockServer> server = Optional.empty();
   private volatile Optional<ReportServer> reportServer = Optional.empty();
 
-  private final Optional<StatusProvider> status;
-  private volatile Optional<ReportServer> statusServer = Optional.empty();
+  private final StatusProvider status;
 
   /**
    * Creates the service, which serves nothing before {@link #start}.
    *
-   * @param status makes the report for {@code status} and the other commands that only show it;
-   *     empty in a daemon without a lease store
+   * @param status makes the report for {@code status} and the other commands
    */
-  public SanlockService(DaemonContext context, Optional<StatusProvider> status) {
+  public SanlockService(DaemonContext context, StatusProvider status) {
     super(context, "sanlock");
     this.status = status;
     this.guests =
@@ -77,11 +75,8 @@ public final class SanlockService extends Service {
     ReportServer.Beside beside =
         new ReportServer.Beside(
             listener.path(), context.kept().sockets(), context.tasks(), context.log()::warn);
-    // The report socket comes first: a command reads it as soon as the sanlock socket has answered.
-    reportServer = ReportServer.start(beside, context.report());
-    statusServer =
-        status.flatMap(
-            it -> ReportServer.startForCommands(beside, it, context.events().notifier()));
+    // This comes first: a command takes a daemon that has only the sanlock socket for sanlock's.
+    reportServer = ReportServer.start(beside, status, context.events().notifier());
     SanlockServer made =
         new SanlockServer(listener, context.manager(), new Side(), ServerLimits.DEFAULT);
     server = Optional.of(made);
@@ -154,7 +149,6 @@ public final class SanlockService extends Service {
     super.close();
     server.ifPresent(SanlockServer::close);
     reportServer.ifPresent(ReportServer::close);
-    statusServer.ifPresent(ReportServer::close);
   }
 
   /** The operations that the sanlock server needs from the daemon. */

@@ -8,14 +8,21 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.daemon.journal.DaemonRecovery;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.engine.EngineSnapshot;
+import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.RenewalRecord;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Report;
+import dev.leasehold.report.hostdaemon.DaemonHeld;
 import dev.leasehold.report.hostdaemon.DaemonReport;
+import dev.leasehold.report.hostdaemon.DaemonSighting;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
@@ -29,8 +36,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The daemon as the metrics, the status page and the commands see it.
@@ -102,6 +112,10 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
    * Returns the daemon's lockspaces and its watchdog, as for a query of the lease store. No I/O.
    */
   DaemonReport facts(EngineSnapshot state, Report own) {
+    return facts(state, own, lockspace.toString());
+  }
+
+  private DaemonReport facts(EngineSnapshot state, Report own, String askedPath) {
     List<DaemonSpace> spaces =
         state.lockspaces().stream()
             .map(view -> DaemonSpace.of(view, clock().monotonicSeconds()))
@@ -112,8 +126,54 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
         watchdog(state, spaces),
         spaces,
         resumed,
-        lockspace.toString(),
+        askedPath,
         own);
+  }
+
+  /**
+   * Returns the daemon's state for a command that asks about the lockspace at a path. That path
+   * comes from a client, so it is only compared. No I/O.
+   */
+  DaemonReport stateFor(String path) {
+    Report own = context.report().get();
+    EngineSnapshot state = manager().state();
+    long now = clock().bootNanos();
+    DaemonReport facts = facts(state, own, path);
+    List<Problem> problems =
+        standing(state, facts, /* isReadStuck= */ false).problems(clock().wallTime());
+    Optional<Name> joined = facts.here().map(it -> Name.of(it.name()));
+    return joined.isEmpty()
+        ? facts.with(problems, Map.of(), List.of(), now)
+        : facts.with(problems, sightings(joined.get(), now), held(state, joined.get()), now);
+  }
+
+  private Map<Long, DaemonSighting> sightings(Name space, long bootNanos) {
+    long seconds = Duration.ofNanos(bootNanos).toSeconds();
+    try {
+      return manager().lockspaces().hostStatus(space).stream()
+          .filter(host -> host.lastCheck() != 0 && host.lastLive() != 0)
+          .collect(Collectors.toMap(HostView::hostId, host -> DaemonSighting.of(host, seconds)));
+    } catch (LeaseException e) {
+      return Map.of(); // the lockspace was left meanwhile
+    }
+  }
+
+  private static List<DaemonHeld> held(EngineSnapshot state, Name space) {
+    Map<HolderId, HolderSnapshot> holders =
+        state.resources().holders().stream()
+            .collect(Collectors.toMap(HolderSnapshot::id, it -> it));
+    List<DaemonHeld> held = new ArrayList<>();
+    for (LeaseSnapshot lease : state.resources().leases()) {
+      if (lease.granted() && lease.where().id().lockspace().sameName(space)) {
+        String name = lease.where().id().resource().toString();
+        boolean shared = lease.mode() == HoldMode.SHARED;
+        lease.holders().stream()
+            .flatMap(share -> Stream.ofNullable(holders.get(share.holder())))
+            .map(it -> new DaemonHeld(name, shared, it.process().pid(), it.label().name()))
+            .forEach(held::add);
+      }
+    }
+    return held;
   }
 
   private static String describe(DaemonRecovery.Resumed restart) {

@@ -21,7 +21,6 @@ import dev.leasehold.report.LossReport;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.status.HostKnowledge;
-import dev.leasehold.report.status.StoreReport;
 import dev.leasehold.report.verdict.LeaseUsage;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.report.verdict.StopOutcomes;
@@ -143,13 +142,13 @@ final class EngineKnowledge implements HostKnowledge {
   }
 
   @Override
-  public List<Problem> problems(StoreReport store, Instant now) {
-    return daemon.standing(state, facts, store.hangs()).problems(now);
+  public List<Problem> problems(boolean isReadStuck, Instant now) {
+    return daemon.standing(state, facts, isReadStuck).problems(now);
   }
 
   @Override
-  public LeaseUsage usage(StoreReport store) {
-    return daemon.standing(state, facts, store.hangs()).usage();
+  public LeaseUsage usage(boolean isReadStuck) {
+    return daemon.standing(state, facts, isReadStuck).usage();
   }
 
   private static Map<String, LeaseLine> byName(List<LeaseLine> lines) {

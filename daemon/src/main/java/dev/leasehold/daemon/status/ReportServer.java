@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.status;
 
 import dev.leasehold.console.FailureMessages;
+import dev.leasehold.console.HolderNames;
 import dev.leasehold.daemon.events.Notifier;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.linux.Account;
@@ -13,27 +14,33 @@ import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.StreamListener;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.report.Report;
-import dev.leasehold.report.hostdaemon.ReportSocket;
+import dev.leasehold.report.hostdaemon.DaemonReport;
+import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.status.StatusSocket;
+import dev.leasehold.report.verdict.DaemonStanding;
+import dev.leasehold.report.verdict.StopOutcomes;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Serves the daemon's report at a Unix socket (docs/reference/report.md). A client connects,
- * receives the report as one line of JSON, and then sees the end of the stream. Scripts get the
- * {@link Report}, and send nothing. Commands and Cockpit get the {@link StatusDocument} around it
- * at another socket, after they have sent a request ({@link StatusSocket}).
+ * Serves the daemon's one JSON socket ({@link StatusSocket}, docs/reference/report.md). A client
+ * sends one line, receives one line of JSON, and then sees the end of the stream.
  *
  * <p>Each client is served on a platform thread of its own and for a limited time. A client that
  * does not read therefore delays neither renewals nor other clients.
@@ -43,8 +50,8 @@ public final class ReportServer implements AutoCloseable {
   private static final int MAX_CLIENTS = 32;
 
   /**
-   * The most commands that are served at once. Their answers can be many times as large as a
-   * report.
+   * The most clients for which the store is read at once. Their answers can be many times as large
+   * as a report.
    */
   private static final int MAX_COMMANDS = 8;
 
@@ -61,26 +68,22 @@ public final class ReportServer implements AutoCloseable {
   private final Path path;
   private final StreamListener listener;
   private final RequestHandler answerer;
-  private final Semaphore clients;
+  private final Semaphore clients = new Semaphore(MAX_CLIENTS);
+  private final Semaphore commands = new Semaphore(MAX_COMMANDS, /* fair= */ true);
   private final RateLimiter pace = new RateLimiter(CLIENTS_PER_SECOND);
   private final Thread jsonLoader =
       Thread.ofPlatform().daemon().name("leasehold-json").unstarted(ReportServer::loadJson);
 
   @FunctionalInterface
   private interface RequestHandler {
-    /**
-     * Reads a client's request, and returns the supplier of the answer; empty if the client gets no
-     * answer.
-     */
-    Optional<Supplier<?>> answer(StreamConnection client) throws IOException;
+    /** Returns the supplier of the answer to a request; empty if the client gets no answer. */
+    Optional<Supplier<?>> answer(String request, StreamConnection client) throws IOException;
   }
 
-  private ReportServer(
-      Path path, StreamListener listener, RequestHandler answerer, int maxClients) {
+  private ReportServer(Path path, StreamListener listener, RequestHandler answerer) {
     this.path = path;
     this.listener = listener;
     this.answerer = answerer;
-    this.clients = new Semaphore(maxClients);
   }
 
   /**
@@ -91,41 +94,72 @@ public final class ReportServer implements AutoCloseable {
   public record Beside(Path socket, UnixSockets sockets, Tasks tasks, Consumer<String> warning) {}
 
   /**
-   * Begins to serve the report.
+   * Begins to serve.
    *
    * @return empty if the socket cannot be made. Guests need their leases more than the report, so
    *     that does not keep the daemon from starting
    */
-  public static Optional<ReportServer> start(Beside sanlock, Supplier<Report> reports) {
-    Path path = ReportSocket.beside(sanlock.socket());
-    return start(sanlock, path, _ -> Optional.of(reports), MAX_CLIENTS);
+  public static Optional<ReportServer> start(
+      Beside sanlock, StatusProvider status, Optional<Notifier> notifier) {
+    return listen(sanlock, (request, client) -> answer(request, client, status, notifier));
   }
 
-  /** Like {@link #start(Beside, Supplier)}, for commands. */
-  public static Optional<ReportServer> startForCommands(
-      Beside sanlock, StatusProvider status, Optional<Notifier> notifier) {
-    Path path = StatusSocket.beside(sanlock.socket());
-    return start(sanlock, path, client -> answer(client, status, notifier), MAX_COMMANDS);
+  /** Like {@link #start}, for a daemon that cannot start, and so has only an unchanging report. */
+  public static Optional<ReportServer> startWithReport(Beside sanlock, Report report) {
+    return listen(
+        sanlock,
+        (request, _) ->
+            fromMemory(request, () -> report, path -> stateWithoutEngine(report, path)));
+  }
+
+  private static DaemonReport stateWithoutEngine(Report report, String path) {
+    DaemonWatchdog idle =
+        new DaemonWatchdog(
+            Optional.empty(),
+            /* protects= */ true,
+            Optional.of(0L),
+            0,
+            DaemonWatchdog.DEFAULT_FIRE_TIMEOUT,
+            Optional.empty());
+    DaemonReport facts = DaemonReport.of(report.host().name(), idle, List.of(), "", path, report);
+    StopOutcomes none = new StopOutcomes(_ -> false, _ -> false);
+    DaemonStanding standing =
+        DaemonStanding.of(facts, /* slow= */ false, path, _ -> new HolderNames(), List.of(), none);
+    return facts.with(standing.problems(Instant.now()), Map.of(), List.of(), 0);
+  }
+
+  /** Answers the requests for the report and for the daemon's state; empty for any other. */
+  private static Optional<Supplier<?>> fromMemory(
+      String request, Supplier<Report> report, Function<String, DaemonReport> state) {
+    if (request.startsWith(StatusSocket.STATE) && request.endsWith("\n")) {
+      String path = request.substring(StatusSocket.STATE.length(), request.length() - 1);
+      return Optional.of(() -> state.apply(path));
+    }
+    return request.equals(StatusSocket.REPORT) ? Optional.of(report) : Optional.empty();
   }
 
   private static Optional<Supplier<?>> answer(
-      StreamConnection client, StatusProvider status, Optional<Notifier> notifier)
+      String request, StreamConnection client, StatusProvider status, Optional<Notifier> notifier)
       throws IOException {
-    byte[] bytes = new byte[MAX_REQUEST_BYTES];
-    // A command sends its question with one write, so a client cannot hold its thread for long.
-    int length = Math.max(0, client.read(bytes, 0, bytes.length, WRITE_LIMIT));
-    String line = new String(bytes, 0, length, StandardCharsets.UTF_8);
-    if (line.equals(StatusSocket.TEST_NOTIFICATION)) {
+    if (request.equals(StatusSocket.TEST_NOTIFICATION)) {
       Optional<String> failure = test(notifier, client.peer().uid());
       return Optional.of(() -> new StatusSocket.TestOutcome(failure));
     }
-    if (line.equals(StatusSocket.PAGE) || line.equals(StatusSocket.HIDDEN_PAGE)) {
-      return Optional.of(status.pageForUser(client.peer().uid(), line.equals(StatusSocket.PAGE)));
+    if (request.equals(StatusSocket.RENEWALS)) {
+      return Optional.of(status::renewalRecords);
     }
-    Optional<StatusSocket.Question> question = StatusSocket.Question.parse(line);
-    return question.isEmpty()
-        ? Optional.empty()
-        : status.answer(question.get(), () -> keepWaiting(client)).map(it -> () -> it);
+    if (isPage(request)) {
+      return Optional.of(
+          status.pageForUser(client.peer().uid(), request.equals(StatusSocket.PAGE)));
+    }
+    Optional<StatusSocket.Question> question = StatusSocket.Question.parse(request);
+    return question.isPresent()
+        ? status.answer(question.get(), () -> keepWaiting(client)).map(it -> () -> it)
+        : fromMemory(request, status.daemon().context().report(), status.daemon()::stateFor);
+  }
+
+  private static boolean isPage(String request) {
+    return request.equals(StatusSocket.PAGE) || request.equals(StatusSocket.HIDDEN_PAGE);
   }
 
   /** Sends a test notification for a user, and returns why that has failed. */
@@ -138,8 +172,8 @@ public final class ReportServer implements AutoCloseable {
         : notifier.get().test();
   }
 
-  private static Optional<ReportServer> start(
-      Beside sanlock, Path path, RequestHandler answerer, int maxClients) {
+  private static Optional<ReportServer> listen(Beside sanlock, RequestHandler answerer) {
+    Path path = StatusSocket.beside(sanlock.socket());
     UnixSockets sockets = sanlock.sockets();
     Consumer<String> warning = sanlock.warning();
     try {
@@ -152,12 +186,12 @@ public final class ReportServer implements AutoCloseable {
               BACKLOG);
       StreamListener listener =
           new RebindingListener(sockets.listen(file), file, sockets, sanlock.tasks(), warning);
-      ReportServer server = new ReportServer(path, listener, answerer, maxClients);
+      ReportServer server = new ReportServer(path, listener, answerer);
       Threads.start("leasehold-report", server::acceptClients);
       return Optional.of(server);
     } catch (IOException e) {
       warning.accept(
-          "\"leasehold status\" may not show all problems, because "
+          "commands such as \"leasehold status\" cannot ask this daemon, because "
               + path
               + " cannot be created: "
               + FailureMessages.describe(e));
@@ -187,16 +221,45 @@ public final class ReportServer implements AutoCloseable {
 
   private void serve(StreamConnection client) {
     try (client) {
-      Optional<Supplier<?>> answer = answerer.answer(client);
-      if (answer.isPresent()) {
-        awaitJson(client);
-        byte[] bytes = encoded(answer.get());
-        client.write(bytes, 0, bytes.length, WRITE_LIMIT);
+      byte[] bytes = new byte[MAX_REQUEST_BYTES];
+      // A client sends its request with one write, so it cannot hold its thread for long.
+      int length = Math.max(0, client.read(bytes, 0, bytes.length, WRITE_LIMIT));
+      String request = new String(bytes, 0, length, StandardCharsets.UTF_8);
+      if (isPage(request) || StatusSocket.Question.parse(request).isPresent()) {
+        replyInTurn(request, client);
+      } else {
+        reply(request, client);
       }
     } catch (IOException e) {
       // The client has gone or does not read. It can tell an incomplete report by its syntax.
     } finally {
       clients.release();
+    }
+  }
+
+  /** Replies as one of {@link #MAX_COMMANDS}. */
+  private void replyInTurn(String request, StreamConnection client) throws IOException {
+    try {
+      while (!commands.tryAcquire(KEEP_ALIVE_MILLIS, TimeUnit.MILLISECONDS)) {
+        keepWaiting(client);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return;
+    }
+    try {
+      reply(request, client);
+    } finally {
+      commands.release();
+    }
+  }
+
+  private void reply(String request, StreamConnection client) throws IOException {
+    Optional<Supplier<?>> answer = answerer.answer(request, client);
+    if (answer.isPresent()) {
+      awaitJson(client);
+      byte[] bytes = encoded(answer.get());
+      client.write(bytes, 0, bytes.length, WRITE_LIMIT);
     }
   }
 
@@ -211,8 +274,6 @@ public final class ReportServer implements AutoCloseable {
   private void awaitJson(StreamConnection client) throws IOException {
     try {
       while (jsonLoader.getState() != Thread.State.TERMINATED) {
-        // This write comes first, because it fails for the closed connection with which the daemon
-        // tests its own socket at its start. That test must not load Jackson.
         keepWaiting(client);
         startJsonLoader();
         jsonLoader.join(KEEP_ALIVE_MILLIS);
@@ -230,6 +291,7 @@ public final class ReportServer implements AutoCloseable {
 
   private static void loadJson() {
     Json.prepare(StatusDocument.class);
+    Json.prepare(DaemonReport.class);
     var _ = Json.line(new Report.Builder("").build());
   }
 

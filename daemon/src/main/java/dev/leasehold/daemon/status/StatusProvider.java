@@ -3,6 +3,7 @@ package dev.leasehold.daemon.status;
 
 import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.daemon.service.DaemonContext;
+import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.ha.placement.HostLoad;
 import dev.leasehold.linux.Account;
@@ -72,11 +73,17 @@ public final class StatusProvider {
     return daemon.context().events().last().stream().map(DaemonEvent::json).toList();
   }
 
-  private List<Renewal> renewals() {
-    long now = daemon.clock().monotonicSeconds();
+  /** Returns the last renewals in the lease store, the oldest first. */
+  List<RenewalRecord> renewalRecords() {
     return daemon.manager().lockspaces().all().stream()
         .filter(view -> view.spec().path().equals(daemon.lockspace().toString()))
         .flatMap(view -> daemon.renewals(view).stream())
+        .toList();
+  }
+
+  private List<Renewal> renewals() {
+    long now = daemon.clock().monotonicSeconds();
+    return renewalRecords().stream()
         .map(
             it ->
                 new Renewal(

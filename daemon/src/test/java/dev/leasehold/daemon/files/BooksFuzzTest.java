@@ -48,6 +48,10 @@ class BooksFuzzTest {
         });
   }
 
+  private List<LossReport> lossesIn(byte[] file) throws IOException {
+    return LossFile.of(JournalFile.recordsIn(write(LossFile.FILE, file).resolveSibling(".")));
+  }
+
   @Test
   void losses() throws IOException {
     Fields holder =
@@ -67,13 +71,13 @@ class BooksFuzzTest {
             .putItems("holder", List.of(holder));
     byte[] sample =
         new RecordKind("losses", 1).encode(new Fields().putItems("loss", List.of(loss)));
-    assertThat(LossFile.read(write(LossFile.FILE, sample))).hasSize(1);
+    assertThat(lossesIn(sample)).hasSize(1);
     Fuzzer.record(
         "losses",
         ROUNDS,
         sample,
         input -> {
-          for (LossReport read : LossFile.read(write(LossFile.FILE, input))) {
+          for (LossReport read : lossesIn(input)) {
             var _ = ClockTime.withDate(read.at().plus(HostStanding.RECENT_PERIOD));
           }
         });

@@ -74,7 +74,7 @@ class DaemonRecoveryTest {
     for (LeaseManager manager : managers) {
       awaitGone(manager); // what they note in the end goes into our directory
     }
-    while (LossFile.read(dir.resolve("journal")).stream()
+    while (LossFile.of(JournalFile.recordsIn(dir)).stream()
         .flatMap(loss -> loss.holders().stream())
         .anyMatch(holder -> holder.ended().isEmpty())) {
       Thread.sleep(5); // their ends are noted there, too, by tasks of the ports

@@ -36,7 +36,7 @@ class LossRecorderTest {
   }
 
   private List<LossReport> read() {
-    return LossFile.read(directory.resolve("sanlock.sock"));
+    return LossFile.of(JournalFile.recordsIn(directory));
   }
 
   private HolderSnapshot guest(Process process) {

@@ -12,8 +12,9 @@ import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.report.Report;
-import dev.leasehold.report.hostdaemon.ReportSocket;
+import dev.leasehold.report.status.StatusSocket;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -30,15 +31,15 @@ class ReportServerTest {
   private ReportServer serve(Report report, UnixSockets sockets) throws IOException {
     Path sanlock = Files.createFile(directory.resolve("sanlock.sock"));
     Files.setPosixFilePermissions(sanlock, PosixFilePermissions.fromString("rw-rw----"));
-    return ReportServer.start(
+    return ReportServer.startWithReport(
             new ReportServer.Beside(
                 sanlock, sockets, new LinuxPorts((_, _) -> {}).tasks(), _ -> {}),
-            () -> report)
+            report)
         .orElseThrow();
   }
 
   private Path socket() {
-    return directory.resolve("report.sock");
+    return directory.resolve("status.sock");
   }
 
   /** The report is much larger than the buffer of a socket. */
@@ -65,8 +66,10 @@ class ReportServerTest {
     Report report = builder.build();
     try (UnixSockets sockets = new UnixSockets();
         ReportServer _ = serve(report, sockets);
-        StreamConnection _ = sockets.connect(socket(), LIMIT)) {
-      assertThat(ReportSocket.read(socket(), LIMIT)).isEqualTo(report);
+        StreamConnection lazy = sockets.connect(socket(), LIMIT)) {
+      byte[] request = StatusSocket.REPORT.getBytes(StandardCharsets.UTF_8);
+      lazy.write(request, 0, request.length);
+      assertThat(StatusSocket.report(directory.resolve("sanlock.sock"), LIMIT)).isEqualTo(report);
     }
   }
 
@@ -81,9 +84,17 @@ class ReportServerTest {
   }
 
   @Test
-  void aReportThatCannotBeReadIsAProblem() {
-    assertThat(ReportSocket.read(socket(), LIMIT).problems())
-        .extracting(Problem::kind)
-        .containsExactly(ProblemKind.REPORT_UNAVAILABLE);
+  void aDaemonThatCannotStartTellsCommandsWhy() throws IOException {
+    Report.Builder report = new Report.Builder("kvm1");
+    report.obstacle(Problem.joinFailed("the daemon cannot start", false));
+    try (UnixSockets sockets = new UnixSockets();
+        ReportServer _ = serve(report.build(), sockets)) {
+      assertThat(
+              StatusSocket.state(directory.resolve("sanlock.sock"), "/l/x")
+                  .orElseThrow()
+                  .problems())
+          .extracting(Problem::kind)
+          .containsExactly(ProblemKind.JOIN_FAILED);
+    }
   }
 }

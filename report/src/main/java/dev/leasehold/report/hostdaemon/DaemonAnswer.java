@@ -23,8 +23,19 @@ public sealed interface DaemonAnswer {
    */
   record NoAnswer(Path socket, boolean isForbidden, String why) implements DaemonAnswer {}
 
+  /** The daemon has another version than this command, or has ended before its answer. */
+  record OtherVersion(Path socket) implements DaemonAnswer {}
+
+  /** sanlock's daemon runs in place of Leasehold's, and has no report. */
+  record Sanlock(Path socket) implements DaemonAnswer {}
+
   /** The daemon answered. */
   record Answered(Path socket, DaemonReport facts) implements DaemonAnswer {}
+
+  /** Whether this answer has all that a daemon of Leasehold knows, or says that none runs. */
+  default boolean isComplete() {
+    return !(this instanceof NoAnswer || this instanceof OtherVersion);
+  }
 
   /** Returns the daemon's report, if it answered. */
   default Optional<DaemonReport> reportIfAnswered() {

@@ -1,19 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.hostdaemon;
 
-import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.engine.HostState;
-import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.sanlock.client.ClientTimeouts;
 import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.client.SanlockException;
-import dev.leasehold.sanlock.wire.WireHost;
 import dev.leasehold.sanlock.wire.WireState;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -22,10 +17,8 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
@@ -33,24 +26,22 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * Asks a daemon for its STATUS (docs/spec/wire.md 4.21 – 4.23). The report of Leasehold's daemon is
- * left to {@code DaemonInquiry}, so that {@code leasehold run} and the library need no JSON.
+ * Asks a daemon, Leasehold's or sanlock's, for its STATUS (docs/spec/wire.md 4.21). This is only
+ * for programs that take leases at the sanlock socket: {@code leasehold run} and the library, which
+ * have no JSON, and a cleanup beside sanlock's daemon.
  */
 public final class DaemonReader {
   /**
    * The limit for one request. A healthy daemon answers within milliseconds, whatever its storage
    * does, but on an overloaded host both it and this command are slower.
    */
-  public static final Duration LIMIT = Duration.ofSeconds(3);
+  private static final Duration LIMIT = Duration.ofSeconds(3);
 
   /**
    * The limit for a whole query. It exceeds the sum of its requests' limits, because a daemon that
    * answers each request of an overloaded host must not be reported as hanging.
    */
   private static final Duration TOTAL_TIMEOUT = Duration.ofSeconds(20);
-
-  /** The bits of a host's flags that hold its state. */
-  private static final int STATE = 0xF;
 
   private final Path socket;
   private final Duration limit;
@@ -113,8 +104,7 @@ public final class DaemonReader {
     DaemonSocket.requireDaemon(socket, limit);
     List<WireState> status = client.status(0);
     long bootNanos = HostPorts.clock().bootNanos();
-    StatusReplyParser parser =
-        new StatusReplyParser(status, Duration.ofNanos(bootNanos).toSeconds());
+    StatusReplyParser parser = new StatusReplyParser(status);
     Optional<WireState> here =
         of(directory, parser).filter(one -> !one.property("list").equals("add"));
     Name name = Name.of(LeaseDirectory.LOCKSPACE);
@@ -123,7 +113,7 @@ public final class DaemonReader {
         parser.watchdog(),
         parser.lockspaces().stream().map(parser::space).toList(),
         here.map(parser::space),
-        here.isPresent() ? hosts(parser, name) : Map.of(),
+        Map.of(),
         here.isPresent() ? parser.held(name) : List.of(),
         /* resumed= */ "",
         directory.lockspacePath(),
@@ -150,69 +140,15 @@ public final class DaemonReader {
     return of(directory, withoutResources()).flatMap(StatusReplyParser::geometry);
   }
 
-  /** Reads the last renewals of one of the daemon's lockspaces, the oldest first. */
-  public List<RenewalRecord> renewals(DaemonSpace space) throws IOException, SanlockException {
-    return client.renewals(Name.of(space.name())).stream().map(StatusReplyParser::renewal).toList();
-  }
-
   /** Reads the status without the resources, of which there may be many. */
   private StatusReplyParser withoutResources() throws IOException, SanlockException {
-    List<WireState> status = client.status(WireState.LOCKSPACE);
-    return new StatusReplyParser(
-        status, Duration.ofNanos(HostPorts.clock().bootNanos()).toSeconds());
+    return new StatusReplyParser(client.status(WireState.LOCKSPACE));
   }
 
   private static Optional<WireState> of(LeaseDirectory directory, StatusReplyParser parser) {
     return parser.lockspaces().stream()
         .filter(one -> one.name().sameName(Name.of(LeaseDirectory.LOCKSPACE)))
-        .filter(one -> isSame(one, directory.lockspacePath()))
+        .filter(one -> parser.space(one).isAt(directory.lockspacePath()))
         .findFirst();
-  }
-
-  /**
-   * Returns what the daemon has seen of the hosts; empty if it has not read their records yet, or
-   * is just leaving the lockspace.
-   */
-  private Map<Long, DaemonSighting> hosts(StatusReplyParser parser, Name name) throws IOException {
-    try {
-      List<Long> changing =
-          client.hosts(name).stream()
-              .filter(host -> (host.flags() & STATE) > HostState.UNKNOWN.number())
-              .map(WireHost::hostId)
-              .toList();
-      Map<Long, DaemonSighting> hosts = new HashMap<>();
-      for (Map.Entry<Integer, WireState> host : client.hostStatus(name).entrySet()) {
-        long id = host.getKey();
-        parser
-            .sighting(host.getValue().properties(), changing.contains(id))
-            .ifPresent(seen -> hosts.put(id, seen));
-      }
-      return Map.copyOf(hosts);
-    } catch (SanlockException e) {
-      return Map.of();
-    }
-  }
-
-  /**
-   * Whether a lockspace is the file {@code ours}. If its storage hangs, only paths are compared.
-   */
-  private static boolean isSame(WireState lockspace, String ours) {
-    String path = lockspace.lockspace().orElseThrow().disk().path().toString();
-    try {
-      return path.equals(ours)
-          || (!StatusReplyParser.hangs(lockspace) && isSameFile(Path.of(path), Path.of(ours)));
-    } catch (IOException e) {
-      return false;
-    }
-  }
-
-  private static boolean isSameFile(Path theirs, Path ours) throws IOException {
-    StoreAddress store = new StoreAddress(String.valueOf(ours.getParent()));
-    // On a lease device the lockspace is no file, so the stores are compared instead.
-    return Files.exists(ours)
-        ? Files.isSameFile(theirs, ours)
-        : Objects.equals(theirs.getFileName(), ours.getFileName())
-            && LeaseStore.at(HostPorts.system(), store)
-                .isAlsoAt(String.valueOf(theirs.getParent()));
   }
 }

@@ -17,13 +17,13 @@ import java.util.Optional;
  * @param hostName the daemon's name in its delta leases
  * @param lockspaces all its lockspaces
  * @param here the lockspace of the queried directory, once it is joined
- * @param hosts what the daemon has seen of the hosts in that lockspace, by host id
+ * @param hosts what the daemon has seen of the hosts in that lockspace, by host id; empty if only
+ *     its sanlock socket was asked
  * @param held the leases that it holds in that lockspace
  * @param resumed a sentence that says when it was restarted and resumed its leases; empty if it was
  *     not, or if only its sanlock socket was asked
  * @param askedPath the path of the queried lockspace
- * @param report empty if the daemon is sanlock's, which has no report, or if only its sanlock
- *     socket was asked
+ * @param report empty if only its sanlock socket was asked
  * @param askedNanos the moment of the query, in nanoseconds of CLOCK_BOOTTIME
  */
 public record DaemonReport(
@@ -126,23 +126,21 @@ public record DaemonReport(
     return here.filter(it -> it.member().equals(member)).isPresent();
   }
 
-  /** Whether the daemon is Leasehold's, which alone counts its armed lockspaces. */
-  boolean isLeasehold() {
-    return watchdog.armed().isPresent();
+  /** Whether the daemon keeps its leases in the store that it was asked about, or tries to. */
+  public boolean usesAskedStore() {
+    return here.isPresent() || obstacle().isPresent() || joinedBy().isPresent();
   }
 
-  /** Returns this state with the daemon's report. */
-  DaemonReport with(Report read) {
+  /**
+   * Completes the result of {@link #of} for a command.
+   *
+   * @param problems all problems of this host, in place of those that the daemon tracks
+   * @param nanos the present time by CLOCK_BOOTTIME
+   */
+  public DaemonReport with(
+      List<Problem> problems, Map<Long, DaemonSighting> seen, List<DaemonHeld> leases, long nanos) {
+    Optional<Report> whole = report.map(it -> it.with(it.guests(), problems));
     return new DaemonReport(
-        hostName,
-        watchdog.offBy(read.host().watchdogOff()),
-        lockspaces,
-        here,
-        hosts,
-        held,
-        resumed,
-        askedPath,
-        Optional.of(read),
-        askedNanos);
+        hostName, watchdog, lockspaces, here, seen, leases, resumed, askedPath, whole, nanos);
   }
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.hostdaemon;
 
+import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.HostView;
 import java.time.Duration;
 
 /**
@@ -26,4 +28,22 @@ public record DaemonSighting(
     Duration changedAgo,
     Duration respite,
     Duration promised,
-    int fireTimeout) {}
+    int fireTimeout) {
+
+  /**
+   * Converts the engine's view of a host whose record it has read.
+   *
+   * @param bootSeconds the present time by CLOCK_BOOTTIME
+   */
+  public static DaemonSighting of(HostView host, long bootSeconds) {
+    return new DaemonSighting(
+        host.generation(),
+        host.timestamp(),
+        host.timestamp() != 0 && host.state() != HostState.UNKNOWN,
+        Duration.ofSeconds(Math.max(0, bootSeconds - host.lastCheck())),
+        Duration.ofSeconds(Math.max(0, bootSeconds - host.lastLive())),
+        host.respite().extra(),
+        host.respite().promised(),
+        host.fireTimeout());
+  }
+}

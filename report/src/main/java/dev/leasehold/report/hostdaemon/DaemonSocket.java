@@ -58,7 +58,7 @@ public final class DaemonSocket {
   }
 
   /** Refuses a listener whose user cannot be that of the daemon. */
-  static void requireDaemonUser(int user) throws IOException {
+  public static void requireDaemonUser(int user) throws IOException {
     boolean believed =
         user == 0
             || user == OwnDirectory.userId()

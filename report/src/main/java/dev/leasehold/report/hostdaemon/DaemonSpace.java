@@ -1,12 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.hostdaemon;
 
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.ErrorCode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -89,6 +96,27 @@ public record DaemonSpace(
         view.lastResult().filter(code -> code == ErrorCode.AIO_TIMEOUT).isPresent(),
         unrenewed,
         remaining);
+  }
+
+  /**
+   * Whether this lockspace is the file {@code ours}. If its storage hangs, only paths are compared.
+   */
+  public boolean isAt(String ours) {
+    try {
+      return path.equals(ours) || (!hangs && isSameFile(Path.of(path), Path.of(ours)));
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private static boolean isSameFile(Path theirs, Path ours) throws IOException {
+    StoreAddress store = new StoreAddress(String.valueOf(ours.getParent()));
+    // On a lease device the lockspace is no file, so the stores are compared instead.
+    return Files.exists(ours)
+        ? Files.isSameFile(theirs, ours)
+        : Objects.equals(theirs.getFileName(), ours.getFileName())
+            && LeaseStore.at(HostPorts.system(), store)
+                .isAlsoAt(String.valueOf(theirs.getParent()));
   }
 
   /** Returns this host's id and generation in the lockspace. */

@@ -62,10 +62,4 @@ public record DaemonWatchdog(
         ? "ARMED FOR ONLY " + number + " OF " + needed + " LOCKSPACES: a reset may not come"
         : "CONFIGURED BUT NOT ARMED: nothing resets this host";
   }
-
-  /** Returns this watchdog with the name of the setting that disables it, if it is disabled. */
-  DaemonWatchdog offBy(Optional<String> setting) {
-    return new DaemonWatchdog(
-        off.map(setting::orElse), protects, armed, needed, fireTimeout, resetIn);
-  }
 }

@@ -2,7 +2,6 @@
 package dev.leasehold.report.hostdaemon;
 
 import dev.leasehold.console.HolderNames;
-import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
@@ -21,19 +20,15 @@ public final class StatusReplyParser {
   private final List<WireState> status;
   private final Map<String, String> daemon;
   private final long monotonic;
-  private final long scanClock;
 
   /**
    * @param status all records, or those up to the lockspaces
-   * @param bootSeconds the current CLOCK_BOOTTIME in seconds
    */
-  StatusReplyParser(List<WireState> status, long bootSeconds) {
+  StatusReplyParser(List<WireState> status) {
     this.status = status;
     this.daemon =
         records(WireState.DAEMON).stream().findFirst().map(WireState::properties).orElse(Map.of());
     this.monotonic = number(daemon, "monotime", 0);
-    // Leasehold's daemon times its reads of other hosts by CLOCK_BOOTTIME, unlike sanlock's.
-    this.scanClock = isLeasehold() ? bootSeconds : monotonic;
   }
 
   private List<WireState> records(int type) {
@@ -52,7 +47,7 @@ public final class StatusReplyParser {
   }
 
   /** Whether the daemon is Leasehold's, and not sanlock's. */
-  boolean isLeasehold() {
+  private boolean isLeasehold() {
     return daemon.containsKey(PROTECTS);
   }
 
@@ -105,43 +100,14 @@ public final class StatusReplyParser {
   }
 
   /** Whether the storage gave no answer to the last renewal. */
-  static boolean hangs(WireState space) {
+  private static boolean hangs(WireState space) {
     return ErrorCode.AIO_TIMEOUT.number() == number(space.properties(), "renewal_last_result", 0);
-  }
-
-  static RenewalRecord renewal(WireState renewal) {
-    Map<String, String> properties = renewal.properties();
-    return new RenewalRecord(
-        number(properties, "timestamp", 0),
-        Duration.ofMillis(number(properties, "read_ms", 0)),
-        Duration.ofMillis(number(properties, "write_ms", 0)),
-        (int) number(properties, "next_timeouts", 0),
-        (int) number(properties, "next_errors", 0));
   }
 
   static Optional<Geometry> geometry(WireState space) {
     return Geometry.of(
         (int) number(space.properties(), "sector_size", 0),
         (int) number(space.properties(), "align_size", 0));
-  }
-
-  /** What the daemon has seen of a host; empty if it has not read the host's record yet. */
-  Optional<DaemonSighting> sighting(Map<String, String> properties, boolean changing) {
-    long lastRead = number(properties, "last_check", 0);
-    long changed = number(properties, "last_live", 0);
-    if (lastRead == 0 || changed == 0) {
-      return Optional.empty();
-    }
-    return Optional.of(
-        new DaemonSighting(
-            number(properties, "owner_generation", 0),
-            number(properties, "timestamp", 0),
-            changing,
-            between(lastRead, scanClock),
-            between(changed, scanClock),
-            Duration.ofSeconds(number(properties, "respite", 0)),
-            Duration.ofSeconds(number(properties, "promised", 0)),
-            (int) number(properties, "fire_timeout", DaemonWatchdog.DEFAULT_FIRE_TIMEOUT)));
   }
 
   List<DaemonHeld> held(Name lockspace) {

@@ -26,7 +26,7 @@ import java.util.Set;
 public record Headline(Level level, @JsonProperty("words") String line, boolean isSuccess) {
   /** These kinds need not be alarms, but a host that has one is not called protected. */
   private static final Set<ProblemKind> LEASES_IN_DOUBT =
-      Set.of(ProblemKind.NOT_READY, ProblemKind.RENEWAL_FAILED, ProblemKind.RUN_AT_RISK);
+      Set.of(ProblemKind.NOT_READY, ProblemKind.RENEWAL_FAILED);
 
   /** How bad a state is, the worst last. */
   public enum Level {

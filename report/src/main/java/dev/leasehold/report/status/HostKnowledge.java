@@ -19,8 +19,8 @@ import java.util.Set;
 
 /**
  * What this host knows at one moment without reading the storage. The daemon takes that from its
- * engine. A command takes it from the sanlock socket and from the daemon's files. No method waits
- * for the storage.
+ * engine. A command that reads a store itself knows less, and keeps the default methods. No method
+ * waits for the storage.
  */
 public interface HostKnowledge {
   /** Returns the store to report on. */
@@ -42,7 +42,9 @@ public interface HostKnowledge {
   boolean hasWritten(Member member, String ownerName);
 
   /** Completes the hosts that were read from the store with those that this host knows better. */
-  List<SeenHost> hosts(List<SeenHost> read);
+  default List<SeenHost> hosts(List<SeenHost> read) {
+    return read;
+  }
 
   /** Completes the leases that were read from the store with those that this host knows better. */
   default List<LeaseLine> leases(List<LeaseLine> read) {
@@ -53,7 +55,9 @@ public interface HostKnowledge {
    * Returns the leases that the daemon holds in the store. Those that were read may name their
    * disks.
    */
-  List<LeaseLine> held(List<LeaseLine> read);
+  default List<LeaseLine> held(List<LeaseLine> read) {
+    return List.of();
+  }
 
   /** Returns the names of the leases that need no read, as they are at the time of this call. */
   default Set<String> knownInFull() {
@@ -61,26 +65,29 @@ public interface HostKnowledge {
   }
 
   /** Returns the losses of leases in this boot, in any lockspace, oldest first. */
-  List<LossReport> losses();
-
-  /** Returns those losses of leases whose stopped guests count as problems. */
-  default List<LossReport> judgedLosses() {
-    return losses();
+  default List<LossReport> losses() {
+    return List.of();
   }
 
   /** Returns what became of the holders of lost leases. */
-  StopOutcomes outcomes();
+  default StopOutcomes outcomes() {
+    return new StopOutcomes(_ -> false, _ -> false);
+  }
 
   /** Returns the live processes that have leases of the daemon. */
-  List<HolderSnapshot> holders();
+  default List<HolderSnapshot> holders() {
+    return List.of();
+  }
 
   /**
    * Returns the problems that are known without the leases of other hosts, the most urgent first.
+   *
+   * @param isReadStuck whether a read of the store has got no answer for some seconds
    */
-  List<Problem> problems(StoreReport store, Instant now);
+  List<Problem> problems(boolean isReadStuck, Instant now);
 
   /** Says what this host uses the store for. */
-  LeaseUsage usage(StoreReport store);
+  LeaseUsage usage(boolean isReadStuck);
 
   /** Returns the daemon's guests and problems; empty unless a daemon of Leasehold answers. */
   default Optional<Report> report() {

@@ -25,9 +25,7 @@ import dev.leasehold.report.verdict.ProblemList;
 import dev.leasehold.report.verdict.RecordedGuests;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.report.verdict.StopOutcome;
-import java.time.Duration;
 import java.time.Instant;
-import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -113,17 +111,6 @@ public final class HostStatus {
     return now.minusNanos(bootNanos - atBootNanos);
   }
 
-  private StatusDocument.DaemonState daemon() {
-    Optional<DaemonReport> facts = host.facts();
-    String answering = store.here().isPresent() ? "joined" : "not_joined";
-    return new StatusDocument.DaemonState(
-        facts.isPresent() ? answering : host.whyMute().isPresent() ? "mute" : "absent",
-        host.whyMute(),
-        facts.map(DaemonReport::watchdog),
-        facts.map(DaemonReport::lockspaces).orElse(List.of()),
-        facts.map(DaemonReport::resumed).orElse(""));
-  }
-
   // ---- the problems ----
 
   /** Whether every lease was read lately. */
@@ -133,15 +120,15 @@ public final class HostStatus {
 
   /** Whether the problems depend on the leases of other hosts. */
   boolean mayGuestsBeDown() {
-    return store.mayGuestsBeDown(host.judgedLosses(), now);
+    return store.mayGuestsBeDown(host.losses(), now);
   }
 
   /** Returns the guests that were stopped here, and that nobody has started since. */
   private List<LossReport> missing(Predicate<String> isLeftOut) {
     // A host that has lost its leases cannot read other hosts' leases, so it awaits no full scan.
-    boolean isKnown = isComplete() || HostStanding.openLoss(host.judgedLosses()).isPresent();
+    boolean isKnown = isComplete() || HostStanding.openLoss(host.losses()).isPresent();
     return HostStanding.missing(
-        host.judgedLosses(),
+        host.losses(),
         host.outcomes(),
         (guest, at) ->
             !isKnown
@@ -160,7 +147,7 @@ public final class HostStatus {
 
   /** Returns this host's problems and those that the store shows, the most urgent first. */
   public List<Problem> problems() {
-    List<Problem> own = host.problems(store, now);
+    List<Problem> own = host.problems(store.hangs(), now);
     // A host in danger may not have read the store, and other hosts may only seem unresponsive.
     boolean isInDanger = own.stream().anyMatch(it -> it.isDanger() && it.needsAttention());
     List<Problem> found = new ArrayList<>(isInDanger ? List.of() : problemsInStore());
@@ -171,7 +158,7 @@ public final class HostStatus {
   /** Returns the first line of {@code status} for the result of {@link #problems}. */
   public Headline headline(List<Problem> problems) {
     Optional<Report> cluster = cluster().filter(_ -> store.fault().isEmpty());
-    Headline headline = Headline.of(host.usage(store), problems, cluster);
+    Headline headline = Headline.of(host.usage(store.hangs()), problems, cluster);
     Optional<SeenHost> late =
         store.hosts().stream()
             .filter(it -> it.liveness() == Liveness.ALIVE)
@@ -208,7 +195,7 @@ public final class HostStatus {
 
   /** Whether a problem of this host's lockspace already tells why the store was not read. */
   private boolean isFaultExplained() {
-    LeaseUsage usage = host.usage(store);
+    LeaseUsage usage = host.usage(store.hangs());
     return usage.isProtected() ? store.hangs() : usage.equals(LeaseUsage.NOT_RENEWING);
   }
 
@@ -219,7 +206,7 @@ public final class HostStatus {
   private boolean isOwn(SeenHost seen) {
     String path = store.address().lockspacePath();
     return store.own().contains(seen.hostId())
-        || daemon().lockspaces().stream()
+        || StatusDocument.DaemonState.of(host).lockspaces().stream()
             .anyMatch(it -> it.path().equals(path) && it.hostId() == seen.hostId());
   }
 
@@ -271,13 +258,13 @@ public final class HostStatus {
     return new StatusDocument(
         StatusDocument.VERSION,
         now,
-        Duration.ofSeconds(ZoneId.systemDefault().getRules().getOffset(now).getTotalSeconds()),
+        StatusDocument.utcOffsetAt(now),
         headline(problems),
         Incidents.of(problems, host.report()),
         problems,
         shown.staleness(guestsReadAt.or(shown::readAt), now),
         listed,
-        daemon(),
+        StatusDocument.DaemonState.of(host),
         shown.address().path(),
         shown.here(),
         shown.lockspace(),
@@ -286,7 +273,7 @@ public final class HostStatus {
         LeaseRow.of(shown.leases(), shown.hosts()),
         shown.fault(),
         shown.readAt(),
-        host.usage(store),
+        host.usage(store.hangs()),
         host.losses().stream()
             .flatMap(loss -> loss.holders().stream().map(it -> lossOf(loss, it)))
             .toList(),

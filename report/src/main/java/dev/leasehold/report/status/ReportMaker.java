@@ -21,8 +21,8 @@ import java.util.function.Supplier;
 
 /**
  * Reads the lease store as far as a question needs it, and makes the report. The daemon has one
- * maker for the status page and for all commands. A command that gets no report from the daemon has
- * a maker of its own. Thread-safe.
+ * maker for the status page and for all commands. A command that must read a store itself has a
+ * maker of its own. Thread-safe.
  */
 public final class ReportMaker {
   /** How many leases are read for each refresh of the status page. */

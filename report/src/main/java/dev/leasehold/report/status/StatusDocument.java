@@ -6,12 +6,14 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.ha.placement.HostLoad;
 import dev.leasehold.report.Report;
+import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.verdict.LeaseUsage;
 import dev.leasehold.report.verdict.StopOutcome;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.ZoneId;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -21,7 +23,7 @@ import java.util.stream.Collectors;
 /**
  * The state of this host and of its cluster (docs/reference/report.md). The daemon sends this
  * document, {@code status --json} prints it, and the tables and the page draw it. A command that
- * gets no document from the daemon makes the same one itself.
+ * reads a store itself gets the hosts and the leases in the same form.
  *
  * @param utcOffset how far this host's time zone, which all messages use, is ahead of UTC
  * @param problems all problems, the most urgent first: those that the daemon tracks, and those that
@@ -85,7 +87,7 @@ public record StatusDocument(
   public record Renewal(long age, double ms, int failures) {}
 
   /**
-   * The daemon of this host, Leasehold's or sanlock's.
+   * The daemon of Leasehold on this host.
    *
    * @param state {@code joined} or {@code not_joined} in the store, {@code mute} or {@code absent}
    * @param whyMute why the daemon has not answered although its socket exists
@@ -98,6 +100,17 @@ public record StatusDocument(
       Optional<DaemonWatchdog> watchdog,
       List<DaemonSpace> lockspaces,
       String resumed) {
+    static DaemonState of(HostKnowledge host) {
+      Optional<DaemonReport> facts = host.facts();
+      String answering = facts.flatMap(DaemonReport::here).isPresent() ? "joined" : "not_joined";
+      return new DaemonState(
+          facts.isPresent() ? answering : host.whyMute().isPresent() ? "mute" : "absent",
+          host.whyMute(),
+          facts.map(DaemonReport::watchdog),
+          facts.map(DaemonReport::lockspaces).orElse(List.of()),
+          facts.map(DaemonReport::resumed).orElse(""));
+    }
+
     /** Whether a daemon runs and answers. */
     public boolean answers() {
       return watchdog.isPresent();
@@ -118,6 +131,41 @@ public record StatusDocument(
       HolderLabel holder,
       StopOutcome outcome,
       Optional<Instant> ended) {}
+
+  /** Returns a document that has only this host's problems, and nothing from its store. */
+  public static StatusDocument ofProblems(HostKnowledge host, Instant now) {
+    List<Problem> problems = host.problems(/* isReadStuck= */ false, now);
+    LeaseUsage usage = host.usage(/* isReadStuck= */ false);
+    return new StatusDocument(
+        VERSION,
+        now,
+        utcOffsetAt(now),
+        Headline.of(usage, problems, Optional.empty()),
+        Incidents.of(problems, Optional.empty()),
+        problems,
+        Optional.empty(),
+        host.report(),
+        DaemonState.of(host),
+        host.store().path(),
+        host.facts().flatMap(DaemonReport::here),
+        Optional.empty(),
+        List.of(),
+        0,
+        List.of(),
+        Optional.empty(),
+        Optional.empty(),
+        usage,
+        List.of(),
+        Set.of(),
+        Optional.empty(),
+        List.of(),
+        0,
+        Optional.empty());
+  }
+
+  static Duration utcOffsetAt(Instant now) {
+    return Duration.ofSeconds(ZoneId.systemDefault().getRules().getOffset(now).getTotalSeconds());
+  }
 
   /** Returns what is known of the lease store, in the form in which commands judge it. */
   public StoreReport store() {

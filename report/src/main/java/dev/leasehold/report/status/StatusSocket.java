@@ -1,20 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
-import dev.leasehold.report.hostdaemon.ReportSocket;
+import dev.leasehold.engine.RenewalRecord;
+import dev.leasehold.linux.socket.StreamConnection;
+import dev.leasehold.linux.socket.UnixSockets;
+import dev.leasehold.report.Report;
+import dev.leasehold.report.hostdaemon.DaemonReport;
+import dev.leasehold.report.hostdaemon.DaemonSocket;
 import dev.leasehold.report.json.Json;
+import dev.leasehold.report.json.ReportJson;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.nio.file.Files;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The client's side of the socket at which a daemon serves its {@link StatusDocument}. The client
- * sends one line with a {@link Detail}, the path of a store, and a {@link LeaseQuery}. The daemon
- * sends spaces while it reads the storage, and then one line of JSON, or nothing if it does not use
- * that store.
+ * The client's side of the one socket at which commands, scripts and Cockpit ask the daemon
+ * (docs/decisions/0134-one-socket.md). The client sends one line. The daemon sends spaces while it
+ * works, and then one line of JSON, or nothing if it has no answer to that line.
  */
 public final class StatusSocket {
   /** The socket's file name, which is no longer than "sanlock.sock", and so fits beside it. */
@@ -25,9 +32,18 @@ public final class StatusSocket {
 
   /**
    * Changes whenever the records of the {@link StatusDocument} do. A daemon of another format
-   * answers nothing, and the command then makes the report itself.
+   * answers nothing, and the command then says that it needs a restart.
    */
-  private static final String FORMAT = "7";
+  private static final String FORMAT = "8";
+
+  /** The line with which scripts and commands ask for the {@link Report}. */
+  public static final String REPORT = "report\n";
+
+  /** The line that asks for the last renewals in the lease store, the oldest first. */
+  public static final String RENEWALS = "renewals\n";
+
+  /** Begins the line that asks for a {@link DaemonReport}. The path of a lockspace follows. */
+  public static final String STATE = "state" + SEPARATOR + FORMAT + SEPARATOR;
 
   /** The line with which root asks for a test notification, instead of a {@link Question}. */
   public static final String TEST_NOTIFICATION = "test-notify\n";
@@ -38,10 +54,49 @@ public final class StatusSocket {
   /** Like {@link #PAGE}, from a hidden page, for which the daemon reads no lease. */
   public static final String HIDDEN_PAGE = "hidden-page\n";
 
+  /**
+   * For how long a daemon may send nothing. A healthy daemon answers within milliseconds, whatever
+   * its storage does, but on an overloaded host both it and this command are slower.
+   */
+  public static final Duration LIMIT = Duration.ofSeconds(3);
+
   /** This exceeds the time for two runs of {@code notify_command}. */
   private static final Duration TEST_LIMIT = Duration.ofMinutes(3);
 
+  private static final int CHUNK = 64 * 1024;
+
   private StatusSocket() {}
+
+  /** Reads the daemon's report, for which the daemon accesses no storage. */
+  public static Report report(Path sanlockSocket, Duration limit) throws IOException {
+    return ReportJson.parse(requireAnswer(exchange(sanlockSocket, REPORT, limit)));
+  }
+
+  /** Reads the last renewals in the lease store, the oldest first. */
+  public static List<RenewalRecord> renewals(Path sanlockSocket) throws IOException {
+    String answer = requireAnswer(exchange(sanlockSocket, RENEWALS, LIMIT));
+    return List.of(Json.parse(answer, RenewalRecord[].class));
+  }
+
+  /**
+   * Reads the daemon's state with regard to a lockspace. The daemon accesses no storage for it.
+   *
+   * @return empty if the daemon has another format, or has ended before its answer
+   */
+  public static Optional<DaemonReport> state(Path sanlockSocket, String lockspacePath)
+      throws IOException {
+    String answer = exchange(sanlockSocket, STATE + lockspacePath + "\n", LIMIT);
+    return answer.isBlank()
+        ? Optional.empty()
+        : Optional.of(Json.parse(answer, DaemonReport.class));
+  }
+
+  private static String requireAnswer(String answer) throws IOException {
+    if (answer.isBlank()) {
+      throw new IOException("it has ended, or has an older version");
+    }
+    return answer;
+  }
 
   /**
    * The answer to {@link #TEST_NOTIFICATION}.
@@ -52,10 +107,7 @@ public final class StatusSocket {
 
   /** Has the daemon run its {@code notify_command}, and waits for the outcome. */
   public static TestOutcome testNotification(Path sanlockSocket) throws IOException {
-    String answer = ReportSocket.exchange(beside(sanlockSocket), TEST_NOTIFICATION, TEST_LIMIT);
-    if (answer.isBlank()) {
-      throw new IOException("it has ended, or has an older version");
-    }
+    String answer = requireAnswer(exchange(sanlockSocket, TEST_NOTIFICATION, TEST_LIMIT));
     return Json.parse(answer, TestOutcome.class);
   }
 
@@ -97,25 +149,39 @@ public final class StatusSocket {
   /**
    * Asks the daemon about a store.
    *
-   * @param limit for how long the daemon may send nothing at all
-   * @return empty if no daemon gives an answer that this command can read. That is the case if the
-   *     daemon is sanlock's, has another format, does not use that store, is busy or hangs, or if
-   *     this user may not ask it. The caller then learns more at the sanlock socket
+   * @return empty if the daemon does not use that store, or gives no answer that this command can
+   *     read
    */
-  public static Optional<StatusDocument> ask(
-      Path sanlockSocket, Question question, Duration limit) {
-    Path socket = beside(sanlockSocket);
-    if (!Files.isWritable(socket)) {
-      return Optional.empty();
-    }
+  public static Optional<StatusDocument> ask(Path sanlockSocket, Question question) {
     try {
-      String answer = ReportSocket.exchange(socket, question.line(), limit);
-      return answer.isBlank()
-          ? Optional.empty()
-          : Optional.of(Json.parse(answer, StatusDocument.class));
-
+      String answer = requireAnswer(exchange(sanlockSocket, question.line(), LIMIT));
+      return Optional.of(Json.parse(answer, StatusDocument.class));
     } catch (IOException e) {
       return Optional.empty();
+    }
+  }
+
+  /**
+   * Sends a question to the daemon, and returns all that the daemon answers.
+   *
+   * @param limit for the connection, and for each read
+   * @throws IOException also if the listener is no daemon
+   */
+  private static String exchange(Path sanlockSocket, String question, Duration limit)
+      throws IOException {
+    try (UnixSockets sockets = new UnixSockets();
+        StreamConnection connection = sockets.connect(beside(sanlockSocket), limit)) {
+      DaemonSocket.requireDaemonUser(connection.peer().uid());
+      byte[] asked = question.getBytes(StandardCharsets.UTF_8);
+      connection.write(asked, 0, asked.length, limit);
+      ByteArrayOutputStream all = new ByteArrayOutputStream();
+      byte[] chunk = new byte[CHUNK];
+      int count = connection.read(chunk, 0, CHUNK, limit);
+      while (count != StreamConnection.END) {
+        all.write(chunk, 0, count);
+        count = connection.read(chunk, 0, CHUNK, limit);
+      }
+      return all.toString(StandardCharsets.UTF_8);
     }
   }
 }

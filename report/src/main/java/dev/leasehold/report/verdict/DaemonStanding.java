@@ -5,7 +5,6 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
-import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.report.LossReport;
@@ -105,13 +104,6 @@ public record DaemonStanding(
     return new DaemonStanding(disks, List.copyOf(others), facts.problems());
   }
 
-  /** Whether the daemon reports nothing but notices, and all other lockspaces are healthy. */
-  public boolean areOthersHealthy(Instant now) {
-    return reported.stream()
-            .allMatch(it -> DERIVED.contains(it.kind()) || it.severity() == Severity.NOTICE)
-        && others.stream().allMatch(one -> one.problem(now).isEmpty());
-  }
-
   /** Whether the lease directory counts: the daemon uses it, or uses no other lockspace. */
   private boolean needsDisks() {
     return others.isEmpty() || !disks.isElsewhere();
@@ -128,8 +120,7 @@ public record DaemonStanding(
 
   /**
    * Returns the reported problems and those of the lockspaces and the watchdog, the most urgent
-   * first. The latter are always derived anew, because they change within seconds, and because
-   * sanlock's daemon reports none.
+   * first. The latter are always derived anew, because they change within seconds.
    */
   public List<Problem> problems(Instant now) {
     List<Problem> found = new ArrayList<>(derived(now));

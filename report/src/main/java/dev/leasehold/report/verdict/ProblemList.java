@@ -59,8 +59,7 @@ public final class ProblemList {
           JOIN_FAILED,
           NOT_READY,
           STORE_MISSING,
-          STORAGE_SLOW,
-          RUN_AT_RISK ->
+          STORAGE_SLOW ->
           4;
       case LATE_WRITES -> problem.time(Field.UNTIL).isPresent() ? 5 : 3;
       case HOST_ID_CONFLICT, HOLDER_STUCK, LIBVIRT_UNPROTECTED, HOST_UNPROTECTED -> 5;

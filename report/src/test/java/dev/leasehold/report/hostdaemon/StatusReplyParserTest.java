@@ -8,7 +8,6 @@ import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.sanlock.wire.WireDisk;
 import dev.leasehold.sanlock.wire.WireLockspace;
 import dev.leasehold.sanlock.wire.WireState;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -49,7 +48,7 @@ class StatusReplyParserTest {
   private static StatusReplyParser parser(Map<String, String> daemon, WireState... spaces) {
     List<WireState> all = new ArrayList<>(List.of(record(WireState.DAEMON, daemon)));
     all.addAll(List.of(spaces));
-    return new StatusReplyParser(all, 1300);
+    return new StatusReplyParser(all);
   }
 
   private static DaemonSpace of(WireState space) {
@@ -117,27 +116,5 @@ class StatusReplyParserTest {
     assertThat(armed.fireTimeout()).isEqualTo(60);
     assertThat(armed.description()).contains("by sanlock (wdmd)");
     assertThat(parser(Map.of("use_watchdog", "0")).watchdog().isEffective()).isFalse();
-  }
-
-  @Test
-  void leaseholdsScansCountSuspendedTimeAndSanlocksDoNot() {
-    Map<String, String> host =
-        Map.of("last_check", "995", "last_live", "990", "owner_generation", "2", "timestamp", "44");
-    DaemonSighting theirs = parser(SANLOCK).sighting(host, true).orElseThrow();
-    assertThat(theirs)
-        .isEqualTo(
-            new DaemonSighting(
-                2,
-                44,
-                true,
-                Duration.ofSeconds(5),
-                Duration.ofSeconds(10),
-                Duration.ZERO,
-                Duration.ZERO,
-                60));
-    assertThat(parser(leasehold(1, 1)).sighting(host, true).orElseThrow().changedAgo())
-        .hasSeconds(310);
-    assertThat(parser(SANLOCK).sighting(Map.of("last_check", "995", "last_live", "0"), true))
-        .isEmpty();
   }
 }

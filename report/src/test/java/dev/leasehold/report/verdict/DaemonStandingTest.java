@@ -132,18 +132,6 @@ class DaemonStandingTest {
     assertThat(daemon(well, well).problems(NOW)).isEmpty();
   }
 
-  /** Whoever looks at another directory is told of it, before it is critical. */
-  @Test
-  void othersThatMissRenewalsAreNotWell() {
-    HostStanding none = standing(Optional.empty());
-    assertThat(areHealthy(none, standing(space("vdsm", Health.WELL, 3)))).isTrue();
-    assertThat(areHealthy(none, standing(space("vdsm", Health.FAILING, 25)))).isFalse();
-  }
-
-  private static boolean areHealthy(HostStanding disks, HostStanding others) {
-    return new DaemonStanding(disks, List.of(others), List.of()).areOthersHealthy(NOW);
-  }
-
   @Test
   void whereTheLockspaceFileIsGoneNothingIsCalledProtected() {
     Problem gone = problem(standing(space("disks", Health.MISSING, 3)));

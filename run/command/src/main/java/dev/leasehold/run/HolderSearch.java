@@ -16,7 +16,9 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.hostdaemon.DaemonHeld;
 import dev.leasehold.report.hostdaemon.DaemonReport;
+import dev.leasehold.report.hostdaemon.StatusReplyParser;
 import dev.leasehold.sanlock.client.SanlockException;
+import dev.leasehold.sanlock.wire.WireState;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -42,7 +44,7 @@ record HolderSearch(ServingDaemon daemon, LeaseDirectory directory) {
       Optional<LeaseHolder> found =
           all.stream()
               .filter(one -> held.isPresent() == (one.hostId() == here))
-              .filter(one -> one.hostId() == here || isPresent(report, one))
+              .filter(one -> one.hostId() == here || isPresent(one))
               .findFirst()
               .or(() -> all.stream().findFirst());
       return found.isPresent() || held.isPresent()
@@ -53,9 +55,13 @@ record HolderSearch(ServingDaemon daemon, LeaseDirectory directory) {
     }
   }
 
-  private static boolean isPresent(DaemonReport report, LeaseHolder holder) {
-    return Optional.ofNullable(report.hosts().get(holder.hostId()))
-        .filter(seen -> seen.timestamp() != 0 && seen.generation() == holder.generation())
+  /** Whether the daemon has seen that the holder's host has neither left nor rejoined. */
+  private boolean isPresent(LeaseHolder holder) {
+    return seen(holder.hostId())
+        .map(WireState::properties)
+        .filter(host -> StatusReplyParser.number(host, "timestamp", 0) != 0)
+        .filter(
+            host -> StatusReplyParser.number(host, "owner_generation", 0) == holder.generation())
         .isPresent();
   }
 
@@ -79,7 +85,9 @@ record HolderSearch(ServingDaemon daemon, LeaseDirectory directory) {
     return new LeaseHolder(
         hostId,
         found.map(LeaseHolder::generation).orElse(0L),
-        HostNames.best(signed(hostId), found.flatMap(LeaseHolder::hostName)),
+        HostNames.best(
+            seen(hostId).map(host -> host.property("owner_name")),
+            found.flatMap(LeaseHolder::hostName)),
         Optional.empty(),
         hostId == here,
         process
@@ -96,11 +104,10 @@ record HolderSearch(ServingDaemon daemon, LeaseDirectory directory) {
         found.filter(LeaseHolder::sinceExact).isPresent());
   }
 
-  /** The name in the host's record, as the daemon has seen it. */
-  private Optional<String> signed(long hostId) {
+  /** The host's record, as the daemon has seen it. */
+  private Optional<WireState> seen(long hostId) {
     try {
-      return Optional.ofNullable(daemon.client().hostStatus(LOCKSPACE).get((int) hostId))
-          .map(host -> host.property("owner_name"));
+      return Optional.ofNullable(daemon.client().hostStatus(LOCKSPACE).get((int) hostId));
     } catch (IOException | SanlockException e) {
       return Optional.empty();
     }

@@ -54,9 +54,7 @@ class ClusterCommandsRuns {
     Path socket = Path.of(machine.environment().get("SANLOCK_RUN_DIR"), "sanlock.sock");
     StatusSocket.Question question =
         new StatusSocket.Question(machine.leases().toString(), Detail.GUESTS, LeaseQuery.NOTHING);
-    return StatusSocket.ask(socket, question, Cli.TIMEOUT)
-        .flatMap(StatusDocument::report)
-        .orElseThrow();
+    return StatusSocket.ask(socket, question).flatMap(StatusDocument::report).orElseThrow();
   }
 
   /** A host that is a virtual machine takes a new host id after each power cut. */

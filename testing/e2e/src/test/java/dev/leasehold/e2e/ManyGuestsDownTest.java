@@ -12,8 +12,10 @@ import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.StreamListener;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.report.Report;
+import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.json.ReportJson;
+import dev.leasehold.report.status.StatusSocket;
 import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
@@ -25,7 +27,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * Runs {@code status} and {@code why} beside a real daemon, whose report socket the test has
+ * Runs {@code status} and {@code why} beside a real daemon, whose status socket the test has
  * replaced by a socket that reports 500 guests as down.
  */
 @Slow
@@ -49,11 +51,15 @@ class ManyGuestsDownTest {
     return report.build();
   }
 
-  private static void serve(StreamListener listener) {
-    byte[] bytes = Json.line(report()).getBytes(StandardCharsets.UTF_8);
+  private static void serve(StreamListener listener, DaemonReport state) {
+    byte[] bytes = Json.line(state).getBytes(StandardCharsets.UTF_8);
     while (true) {
       try (StreamConnection client = listener.accept()) {
-        client.write(bytes, 0, bytes.length);
+        byte[] request = new byte[4096];
+        int length = Math.max(0, client.read(request, 0, request.length, Cli.TIMEOUT));
+        if (new String(request, 0, length, StandardCharsets.UTF_8).startsWith(StatusSocket.STATE)) {
+          client.write(bytes, 0, bytes.length);
+        }
       } catch (ClosedChannelException e) {
         return;
       } catch (IOException e) {
@@ -77,9 +83,13 @@ class ManyGuestsDownTest {
 
       Path replacement = box.directory().resolve("sanlock-one/test.sock");
       StreamListener listener = sockets.listen(SocketFile.ownedByUs(replacement));
-      Threads.start("report", () -> serve(listener));
+      DaemonReport state =
+          StatusSocket.state(replacement, box.lockspace().toString()).orElseThrow();
+      DaemonReport down =
+          state.with(report().problems(), state.hosts(), state.held(), state.askedNanos());
+      Threads.start("report", () -> serve(listener, down));
       Files.move(
-          replacement, replacement.resolveSibling("report.sock"), StandardCopyOption.ATOMIC_MOVE);
+          replacement, replacement.resolveSibling("status.sock"), StandardCopyOption.ATOMIC_MOVE);
 
       String status =
           box.pollUntil(
@@ -88,7 +98,8 @@ class ManyGuestsDownTest {
         assertThat(status).contains(sentence(i) + "\n");
       }
       JsonNode all = Json.parse(box.pollUntil(out -> out.contains("DOWN"), json), JsonNode.class);
-      assertThat(ReportJson.parse(Json.line(all.get("report")))).isEqualTo(report());
+      assertThat(ReportJson.parse(Json.line(all.get("report"))).problems())
+          .isEqualTo(report().problems());
       // RecordedGuestsTest asks for all guests, without a process for each.
       for (int i : List.of(0, GUESTS - 1)) {
         assertThat(

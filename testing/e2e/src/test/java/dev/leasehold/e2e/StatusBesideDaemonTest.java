@@ -127,7 +127,9 @@ class StatusBesideDaemonTest {
     try (Sandbox box = Sandbox.create()) {
       Path disk = box.disk("a.img");
       box.run("--disk", disk.toString(), "--", "true").expect(0);
-      box.daemon(List.of(), 5, 8, "-w", "0");
+      GuestHost.of(box, "watchdog = \"none\"", "host_id = 5", "io_timeout = 8")
+          .daemon()
+          .awaitErr("event=lockspace_joined");
       String dir = box.leases().toString();
       Cli holder = box.holder(disk);
       String[] status = {"status", "--no-wait", "--json", "--lease-dir", dir};

@@ -131,16 +131,6 @@ class StatusDangerTest {
   }
 
   @Test
-  void aRunDoesNotRenewItsLeases() throws Exception {
-    try (Sandbox box = Sandbox.create()) {
-      Cli run = box.run("--disk", "" + box.disk("a.img"), "--", "sleep", "300");
-      status(box, "protected: a run of");
-      run.signal("STOP");
-      assertThat(status(box, "LOST")).contains("\"leasehold run\" (pid " + run.pid() + ")");
-    }
-  }
-
-  @Test
   void theDaemonHangs() throws Exception {
     try (Sandbox box = Sandbox.create()) {
       GuestHost host = GuestHost.of(box, "watchdog = \"none\"");

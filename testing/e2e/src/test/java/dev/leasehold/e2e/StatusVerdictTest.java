@@ -105,7 +105,7 @@ class StatusVerdictTest {
       assertThat(two.start("web1", two.process(), box.disk("a.img"))).contains(what);
       Path other = Files.createDirectory(box.directory().resolve("other"));
       machine.pollUntil(
-          out -> out.startsWith("nothing of this host uses this directory now"),
+          out -> out.startsWith("no daemon of this host uses this directory"),
           "status",
           "--lease-dir",
           "" + other);

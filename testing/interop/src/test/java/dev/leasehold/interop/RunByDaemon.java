@@ -287,7 +287,7 @@ abstract class RunByDaemon {
           String status = shown.text();
           Optional<String> byDaemon = row(status, disk);
           Optional<String> byItself = row(status, other);
-          return byDaemon.filter(row -> row.matches("exclusive +5 here .* sh\\b.*")).isPresent()
+          return byDaemon.filter(row -> row.matches("exclusive +5 .* sh\\b.*")).isPresent()
               && byItself.filter(row -> row.matches("exclusive +1 .* sh\\b.*")).isPresent();
         });
 

@@ -246,10 +246,9 @@ final class Walls {
   private static final Set<String> SOURCES_OF_REPORTS =
       Set.of(
           "StatusSocket",
-          "ReportSocket",
           "DaemonReader",
           "DaemonAnswer",
-          "LocalHost",
+          "JournaledHolders",
           "ReportMaker",
           "ScanMode",
           "LeaseReader",

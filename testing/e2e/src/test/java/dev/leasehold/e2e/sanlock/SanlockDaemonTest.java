@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Report;
-import dev.leasehold.report.hostdaemon.ReportSocket;
+import dev.leasehold.report.status.StatusSocket;
 import dev.leasehold.sanlock.client.RegisteredProcess;
 import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.wire.WireDisk;
@@ -251,7 +251,7 @@ class SanlockDaemonTest {
       Waiting.until("the guard's end", TestDaemon.TIMEOUT, () -> !guard.isAlive());
     }
     try (TestDaemon _ = TestDaemon.start(dir)) {
-      Report report = ReportSocket.read(dir.resolve("run/report.sock"), Duration.ofSeconds(30));
+      Report report = StatusSocket.report(dir.resolve("run/sanlock.sock"), Duration.ofSeconds(30));
       assertThat(report.problemsOf(ProblemKind.JOURNAL_LOST)).hasSize(1);
       assertThat(journal.resolveSibling("leasehold.holders.unreadable")).hasBinaryContent(lease);
     }

@@ -11,6 +11,7 @@ import java.io.UncheckedIOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -197,8 +198,9 @@ record HaCluster(LibvirtLab lab, List<String> hosts) implements AutoCloseable {
 
   /** Reads the report from the daemon's socket, which costs far less than a command does. */
   JsonNode report(String host) {
-    Path socket = lab.file(host, "/run/sanlock/report.sock");
+    Path socket = lab.file(host, "/run/sanlock/status.sock");
     try (SocketChannel daemon = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
+      daemon.write(StandardCharsets.UTF_8.encode("report\n"));
       return JSON.readTree(Channels.newInputStream(daemon));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
