@@ -15,7 +15,6 @@ public final class LateAnswers {
   private static final Pattern TIMED_OUT =
       Pattern.compile(
           "cannot be queried: no answer within"
-              + "|the daemon's report cannot be read"
               + "|the storage is slow"
               + "|the storage of \\S+ does not answer");
 
