@@ -32,7 +32,7 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter, Daemon
 
   void start(Settings settings) throws IOException {
     if (settings.leases().isEmpty()) {
-      starter.start(() -> new SanlockService(context, new StatusProvider(view, Optional.empty())));
+      starter.start(() -> new SanlockService(context, StatusProvider.withoutStore(view)));
       return;
     }
     Settings.Leases leases = settings.leases().get();

@@ -14,10 +14,12 @@ import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.hostdaemon.DaemonAnswer;
 import dev.leasehold.report.hostdaemon.DaemonReport;
+import dev.leasehold.report.verdict.ProblemList;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** This host's problems: those that its daemon reports, or else that the daemon does not answer. */
 public final class DaemonProblems {
@@ -26,28 +28,34 @@ public final class DaemonProblems {
 
   private DaemonProblems() {}
 
-  /** Returns the problems for {@code check}, which has its own finding of a daemon that is idle. */
+  /** Returns the problems for {@code check}, which examines libvirt and an idle host by itself. */
   public static List<Problem> forCheck(LeaseDirectory directory, DaemonAnswer daemon) {
-    return daemon instanceof DaemonAnswer.Absent && JournaledHolders.read().abandoned().isEmpty()
-        ? List.of()
-        : of(directory, daemon);
+    return switch (daemon) {
+      case DaemonAnswer.Answered told -> told.facts().problems();
+      case DaemonAnswer.Sanlock _ -> List.of();
+      case DaemonAnswer.Absent _ when JournaledHolders.read().abandoned().isEmpty() -> List.of();
+      case DaemonAnswer.Absent _, DaemonAnswer.NoAnswer _, DaemonAnswer.OtherVersion _ ->
+          of(directory, daemon);
+    };
   }
 
   /** Returns the problems that matter to a command about a directory, the most urgent first. */
   static List<Problem> of(LeaseDirectory directory, DaemonAnswer daemon) {
-    boolean isOwn = directory.origin() == LeaseDirectory.Origin.DAEMON;
-    if (daemon instanceof DaemonAnswer.Answered(Path _, DaemonReport facts)) {
-      boolean isIdle = !facts.usesAskedStore() && facts.lockspaces().isEmpty();
-      return isIdle && !isOwn ? List.of() : facts.problems();
-    }
+
     if (daemon instanceof DaemonAnswer.NoAnswer mute && mute.isForbidden()) {
       // A user of "leasehold run" without a lease directory needs no daemon.
       return directory.isDefault()
           ? List.of()
           : List.of(unreachable(mute.why(), "run this as root"));
     }
+
     if (LockSocket.isVirtlockds()) {
       return List.of(LockSocket.VIRTLOCKD_ANSWERS);
+    }
+    if (daemon instanceof DaemonAnswer.Answered(Path _, DaemonReport facts)) {
+      boolean isOwn = directory.origin() == LeaseDirectory.Origin.DAEMON;
+      boolean isIdle = !facts.usesAskedStore() && facts.lockspaces().isEmpty();
+      return isIdle && !isOwn ? List.of() : ProblemList.merge(facts.problems(), ofLibvirt(facts));
     }
     Optional<JournaledHolders.Abandoned> abandoned = JournaledHolders.read().abandoned();
     if (abandoned.isPresent()) {
@@ -65,6 +73,17 @@ public final class DaemonProblems {
                   "restart it, which leaves the guests running: systemctl restart leasehold"));
       case DaemonAnswer.Sanlock _, DaemonAnswer.Answered _ -> List.of();
     };
+  }
+
+  /**
+   * Returns that libvirt starts guests without leases, or is denied by SELinux. A daemon that reads
+   * only sanlock's configuration knows nothing of libvirt, and reports neither.
+   */
+  private static List<Problem> ofLibvirt(DaemonReport facts) {
+    return Stream.of(facts.here().flatMap(_ -> LockSocket.unasked()), LockSocket.denied())
+        .flatMap(Optional::stream)
+        .filter(found -> facts.problems().stream().noneMatch(it -> it.kind() == found.kind()))
+        .toList();
   }
 
   /** Says why a daemon that may run has not answered. */

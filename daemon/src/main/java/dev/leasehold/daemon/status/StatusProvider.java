@@ -29,6 +29,7 @@ public final class StatusProvider {
   private final DaemonView daemon;
   private final Optional<GuestSource> guests;
   private final ReportMaker maker;
+  private final boolean hasStore;
 
   /**
    * Creates the maker, which reads nothing until it is asked.
@@ -36,6 +37,16 @@ public final class StatusProvider {
    * @param guests the service that keeps the states of guests; empty if libvirt is not served
    */
   public StatusProvider(DaemonView daemon, Optional<GuestSource> guests) {
+    this(daemon, guests, /* hasStore= */ true);
+  }
+
+  /** Creates the provider of a daemon without a configured store, which reads none for commands. */
+  public static StatusProvider withoutStore(DaemonView daemon) {
+    return new StatusProvider(daemon, Optional.empty(), /* hasStore= */ false);
+  }
+
+  private StatusProvider(DaemonView daemon, Optional<GuestSource> guests, boolean hasStore) {
+    this.hasStore = hasStore;
     this.daemon = daemon;
     this.guests = guests;
     this.maker =
@@ -114,7 +125,7 @@ public final class StatusProvider {
   public Optional<StatusDocument> answer(StatusSocket.Question question, ReportMaker.Client client)
       throws IOException {
     EngineKnowledge host = new EngineKnowledge(daemon);
-    return host.uses(question.store())
+    return hasStore && host.uses(question.store())
         ? maker.answer(question, host, () -> new EngineKnowledge(daemon), guests, client)
         : Optional.empty();
   }
