@@ -29,7 +29,7 @@ groups:
           summary: 'the daemon of {{ $labels.instance }} does not answer, or the host is down'
           description: 'If guests run there, nobody renews their leases: "leasehold status" there says until when the daemon must be started.'
           runbook: docs/guide/troubleshooting.md
-      # A dead host with HA is the problem host_offline. For a host without HA, this alert lasts until it has joined again or is fenced.
+      # A dead member of a cluster is the problem host_offline. For any other host, this alert lasts until it has joined again or is fenced.
       - alert: LeaseholdHostDead
         expr: max by (lockspace, host) (leasehold_host_missing{state="dead"}) > 0 unless on (host) leasehold_host_offline
         labels: {severity: critical}

@@ -73,7 +73,6 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
     Optional<ReportServer> reportServer = Optional.empty();
     try (UnixSockets all = new UnixSockets()) {
       if (libvirt.isPresent()) {
-
         VirtlockdServer.refusing(
                 listener(libvirt.get(), all),
                 "the daemon of Leasehold cannot start: " + why,

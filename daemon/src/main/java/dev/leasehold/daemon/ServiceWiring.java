@@ -48,7 +48,10 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter, Daemon
   private StatusProvider startWithLibvirt(LeaseholdConfig config) throws IOException {
     ClusterService cluster = new ClusterService(context, config, view.version());
     context.problems().mutes().follow(cluster.cluster()::mutes);
-    return switch (Mode.of(config, ClusterKey.FILE)) {
+    // A daemon that runs beside the host's own daemon must leave that member's state alone.
+    Mode mode =
+        context.environment().ownsState() ? Mode.of(config, ClusterKey.FILE) : Mode.LOCKS_ONLY;
+    return switch (mode) {
       case LOCKS_ONLY -> startLocksOnly(config, cluster);
       case CLUSTER -> startMember(config, cluster);
     };

@@ -71,7 +71,7 @@ class BeforeUpgradeTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"all", "autostart"})
+  @ValueSource(strings = {"all", "autostart", "chosen"})
   void aHostWhoseGuestsWouldGetHaIsRefusedUntilItsSettingIsRemoved(String scope) throws Exception {
     String kept = Files.readString(configuration);
     setForCluster(scope);
@@ -84,12 +84,16 @@ class BeforeUpgradeTest {
     assertThat(run("upgrade")).isEqualTo(ACCEPTED);
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"none", "chosen"})
-  void aHostWithoutHaIsUpgradedIfItsGuestsGetNone(String scope) throws Exception {
-    setForCluster(scope);
+  @Test
+  void aHostWithAKeyIsRefusedOnlyIfItsNoneHasKeptHaOff() throws Exception {
+    Files.writeString(directory.resolve("cluster.key"), "secret");
     optOut();
+    fakeProgram("systemctl", "exit 1");
     assertThat(run("upgrade")).isEqualTo(ACCEPTED);
+    setForCluster("none");
+    assertThat(refusal()).contains("leasehold settings restart_guests chosen");
+    fakeProgram("systemctl", "exit 0");
+    assertThat(refusal()).contains("VDSM", "put the key aside");
   }
 
   @Test

@@ -209,7 +209,7 @@ public final class ProblemText {
               "THIS HOST IS RESET at %s at the latest, and nothing can stop that"
                   .formatted(time(problem, Field.UNTIL)),
               ": ",
-              "move its guests to other hosts: leasehold drain");
+              "move its guests to other hosts: leasehold drain, or virsh migrate");
       case LEASE_LOST -> new Words(lost(problem) + cause + where(problem), CHECK_STORAGE);
       case LEASE_AT_RISK, RENEWAL_FAILED ->
           new Words("AT RISK: " + cause + where(problem), CHECK_STORAGE);
@@ -367,7 +367,7 @@ public final class ProblemText {
               "\"leasehold check\" says why");
       case HOST_WITHOUT_HA ->
           new Words(
-              "host %s has no HA, so its guests do not fail over and it takes none: %s"
+              "host %s keeps no records, so its guests do not fail over and it takes none: %s"
                   .formatted(host, cause),
               "run \"leasehold check\" there");
       case HOST_UNFIT ->

@@ -79,7 +79,8 @@ public record Report(
    * @param joinedBy when the lease store will be joined at the latest, while it is being joined
    * @param watchdogOff the setting that switches the watchdog off, as the user has written it
    * @param covered whether the failover check has found another host for each running HA guest, and
-   *     this host has lately seen that those guests' hosts are alive; empty on a host without HA
+   *     this host has lately seen that those guests' hosts are alive; empty on a host with only
+   *     locks
    */
   public record ThisHost(
       String name,
@@ -134,7 +135,6 @@ public record Report(
       Optional<Instant> announcedUntil,
       Optional<String> note,
       Optional<Duration> leasesFreeAfter) {
-
     /**
      * A host whose promises this host needs.
      *
@@ -152,7 +152,7 @@ public record Report(
   }
 
   /**
-   * A guest of the cluster. A host without high availability knows only its own guests.
+   * A guest of the cluster. A host with only locks knows only its own guests.
    *
    * @param uuid tells guests of one name apart; empty for a guest that has no record
    * @param host the name of the host that has the guest, or that had it last
@@ -177,7 +177,6 @@ public record Report(
       Optional<String> localDisk,
       Optional<Long> memoryMib,
       Optional<Instant> runningSince) {
-
     /** Creates a guest on shared storage whose home, memory and start are not known. */
     public Guest(
         String name,
@@ -310,8 +309,8 @@ public record Report(
   }
 
   /**
-   * Whether this host knows the guests of the cluster. A host without HA knows only which of its
-   * own guests have a process.
+   * Whether this host knows the guests of the cluster. A host with only locks knows only which of
+   * its own guests have a process.
    */
   public boolean hasGuestRecords() {
     return guests.stream().anyMatch(Guest::isKnownToCluster);

@@ -16,7 +16,7 @@ import java.util.function.Predicate;
  * The cluster keys that one host has.
  *
  * @param keys the ids of the keys, the newest first; none if the host has no key
- * @param lastOffer when the host has last published an offer; empty for a host without HA
+ * @param lastOffer when the host has last published an offer; empty for a host that has made none
  */
 record HostKeys(
     String host,
@@ -29,7 +29,7 @@ record HostKeys(
    * records behind, so if several records have one name, the record of a live host counts.
    *
    * @param members the records of the hosts in the lease store, also of those that have left
-   * @param offers the offers of the hosts with HA, which remain when a host leaves
+   * @param offers the offers of the members, which remain when a host leaves
    */
   static List<HostKeys> of(
       List<HostRecord> members, Predicate<HostRecord> isLive, List<Offer> offers, Instant now) {

@@ -104,7 +104,6 @@ public final class KeyCommand extends Subcommand {
 
   @Override
   public int run(Terminal terminal) throws Failure {
-
     if (json && !action.isEmpty()) {
       throw new UsageException("--json goes with no action: leasehold key --json");
     }

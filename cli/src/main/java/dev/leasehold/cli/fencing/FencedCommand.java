@@ -285,7 +285,8 @@ public final class FencedCommand extends Subcommand {
     throw new Failure(
         ExitCode.IO_ERROR,
         "this host's daemon does not say whether it hears the other host on the network\n"
-            + "Nothing was changed. Run this again as root. If that fails, use another host.");
+            + "Nothing was changed. \"leasehold status\" says why. Mend that, or use another"
+            + " host.");
   }
 
   private static String described(SeenHost host) {

@@ -76,7 +76,6 @@ public final class DrainCommand extends Subcommand {
 
   @Override
   public int run(Terminal terminal) throws Failure {
-
     if (ends && (options.dryRun || target.isPresent())) {
       throw new UsageException("--end takes neither --dry-run nor --to");
     }

@@ -111,7 +111,7 @@ public final class FailoverInquiry {
       String own = config.hostName().orElseGet(HostName::current);
       List<String> others =
           HostRecord.readAll(leases.store().records()).stream()
-              .filter(host -> host.hasFailover() && !host.name().equals(own))
+              .filter(host -> !host.facts().keys().isEmpty() && !host.name().equals(own))
               .map(HostRecord::name)
               .distinct()
               .sorted()

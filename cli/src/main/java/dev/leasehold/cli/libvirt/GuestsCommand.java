@@ -272,7 +272,7 @@ public final class GuestsCommand extends Subcommand {
     if (guestName.isPresent() && rows.isEmpty()) {
       throw new Failure(
           ExitCode.NO_INPUT,
-          "this host has no guest %s%n\"leasehold guests\" shows those that are known."
+          "no guest %s holds leases on this host%n\"leasehold guests\" shows those that are known."
               .formatted(Printable.line(guestName.get())));
     }
     new Listing(rows, List.of(), Optional.empty(), Optional.empty()).print(config, json, terminal);
@@ -471,7 +471,6 @@ public final class GuestsCommand extends Subcommand {
       List<GuestHistory> histories,
       Optional<Instant> readAt,
       Optional<String> staleness) {
-
     /**
      * Lists guests by their records. A row of the report counts only if it has the UUID and the
      * host of the record, because a guest that is defined anew keeps its name.

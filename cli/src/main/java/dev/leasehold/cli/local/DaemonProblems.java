@@ -41,7 +41,6 @@ public final class DaemonProblems {
 
   /** Returns the problems that matter to a command about a directory, the most urgent first. */
   static List<Problem> of(LeaseDirectory directory, DaemonAnswer daemon) {
-
     if (daemon instanceof DaemonAnswer.NoAnswer mute && mute.isForbidden()) {
       // A user of "leasehold run" without a lease directory needs no daemon.
       return directory.isDefault()

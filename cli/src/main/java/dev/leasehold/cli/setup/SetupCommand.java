@@ -97,7 +97,6 @@ public final class SetupCommand extends Subcommand {
 
   @Override
   public int run(Terminal terminal) throws Failure {
-
     if (options.remove == storePath.isPresent()) {
       throw new UsageException("give either the directory that all hosts share, or --remove");
     }

@@ -115,9 +115,13 @@ record SiteSurvey(
     return lockspace.filter(it -> it.first().hasLeaseholdFormat()).isPresent();
   }
 
-  /** Whether the store appears to belong to a cluster. */
+  /** Whether the store appears to belong to a cluster. Sealed records may have outlasted one. */
   boolean isCluster() {
-    return hasLeaseholdFormat() || hasKeyElsewhere();
+    return hasLeaseholdFormat() || hasOtherMember();
+  }
+
+  private boolean hasOtherMember() {
+    return others.stream().anyMatch(host -> !host.facts().keys().isEmpty());
   }
 
   /**
@@ -127,9 +131,7 @@ record SiteSurvey(
   boolean hasKeyElsewhere() {
     boolean isUnused =
         lockspace.filter(it -> it.first().ownerId() == 0 && it.members().isEmpty()).isPresent();
-    return (isUnused && hasLeaseholdFormat())
-        || !keyIds.isEmpty()
-        || others.stream().anyMatch(host -> !host.facts().keys().isEmpty());
+    return (isUnused && hasLeaseholdFormat()) || !keyIds.isEmpty() || hasOtherMember();
   }
 
   private static List<HostRecord> others(

@@ -449,7 +449,7 @@ public final class WhyCommand extends Subcommand {
 
   /**
    * Whether a guest that has its leases is paused. The leases do not show that, so for a guest of
-   * another host it is known only in a cluster with HA.
+   * another host it is known only in a cluster.
    */
   private static boolean isPaused(String guest, View view) {
     return GuestFiles.of(guest)

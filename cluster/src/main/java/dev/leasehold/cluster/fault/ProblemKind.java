@@ -192,10 +192,10 @@ public enum ProblemKind {
   /** If a host died now, some of its guests with high availability would stay down. */
   HOST_LOSS_NOT_COVERED(WARNING, FAILOVER, OF_CLUSTER, MAY_BE_MUTED),
 
-  /** Another host of the cluster is alive, but takes no part in failover. */
+  /** Another host uses the lease store, but keeps no records. */
   HOST_WITHOUT_HA(WARNING, FAILOVER, OF_CLUSTER, MAY_BE_MUTED),
 
-  /** A host has HA, but can take no guest: its libvirt or its disk fails. */
+  /** A member can take no guest: its libvirt or its disk fails. */
   HOST_UNFIT(WARNING, FAILOVER, OF_CLUSTER),
 
   /** Failover does not work on this host. */

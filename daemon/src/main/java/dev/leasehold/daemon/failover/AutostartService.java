@@ -12,6 +12,7 @@ import dev.leasehold.ha.control.GuestNotes;
 import dev.leasehold.ha.host.DefinitionFiles;
 import dev.leasehold.ha.host.GuestStarter;
 import dev.leasehold.ha.host.LocalGuests;
+import dev.leasehold.libvirt.check.LockSocket;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.libvirt.leases.Guest;
@@ -65,7 +66,8 @@ public final class AutostartService extends Service {
     Path state = context.environment().stateDirectory();
     Records notes = FailoverService.notesUntilBoot(context);
     return new DelayedAutostart.Host(
-        cluster.cluster().watch(),
+        () ->
+            cluster.cluster().watch().member().isPresent() && LockSocket.unasked(config).isEmpty(),
         new GuestNotes(notes, notes), // No note of an autostart outlasts a boot.
         new DefinitionFiles(config, state, context.clock(), context.log()::info),
         new GuestStarter(

@@ -518,7 +518,6 @@ public final class ClusterOverview {
 
   /** Returns the notice of a drain, which names the guests that still run on that host. */
   static Problem drain(String host, List<Guest> guests) {
-
     HolderNames staying =
         GuestText.names(
             guests.stream().filter(it -> it.host().equals(host) && it.hasProcess()).toList());

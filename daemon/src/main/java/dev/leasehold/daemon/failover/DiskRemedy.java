@@ -34,7 +34,8 @@ enum DiskRemedy {
       case REPAIR -> repair + "; no other host has this disk";
       case FAILOVER -> reset + guest + " then fails over" + endDrain;
       case START -> whenBack + "run \"leasehold start " + name + "\"" + endDrain;
-      case BY_HAND -> whenBack + "define the guest on HOST, and run there: virsh start " + name;
+      case BY_HAND ->
+          whenBack + "define the guest on another host, and run there: virsh start " + name;
     };
   }
 }

@@ -247,7 +247,6 @@ public final class GuestWatchService extends Service implements LeaseListener {
 
     @Override
     public DiskRemedy remedyFor(Domain guest) {
-
       return failsOver.test(guest.uuid(), guest.name()) ? DiskRemedy.FAILOVER : withoutFailover;
     }
   }

@@ -250,8 +250,8 @@ public record OutageReporter(
     OutageView view = standing.view();
     if (!view.hasLeaseholdFormat()) {
       return "the store is not converted; if no host runs sanlock's daemon, this lets guests"
-          + " survive outages: "
-          + OutageText.CONVERT;
+          + " survive outages: leasehold setup --cluster "
+          + config.diskLeaseDir();
     }
     if (!view.unconverted().isEmpty()) {
       return "%s still uses sanlock's format; finish the conversion: %s"

@@ -11,7 +11,7 @@ import { Pager, button, clock, count, gib, name, note, prose, tag } from "./widg
 const MAX_NAMED_GUESTS = 6;
 const pager = new Pager(12, "hosts");
 
-/** @param isKnown false for another host of a cluster without HA, whose guests this host does not know */
+/** @param isKnown false for another host if this host has only locks, and so does not know its guests */
 function guestList({ name: host, guests }, isKnown) {
   if (!guests.length) return isKnown && el("p", { class: "soft" }, "No guests");
   return el("div", { class: "chips" },

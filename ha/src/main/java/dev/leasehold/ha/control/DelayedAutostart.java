@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
-import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.ha.record.Definition;
@@ -11,9 +10,11 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiPredicate;
@@ -34,6 +35,9 @@ public final class DelayedAutostart {
   /** The guests that this boot has yet to start. */
   private final Map<UUID, GuestNote> due = new ConcurrentHashMap<>();
 
+  /** The guests whose wait for their storage was logged. Only {@link #startDue} uses this. */
+  private final Set<String> warnedOf = new HashSet<>();
+
   /** The guest that {@link #startDue} is starting. */
   private volatile Optional<UUID> starting = Optional.empty();
 
@@ -43,12 +47,13 @@ public final class DelayedAutostart {
   /**
    * The ports to this host.
    *
+   * @param grantsLeases whether this host has joined its store, and libvirt asks it for leases
    * @param hasProcess whether the guest with a UUID and a name has a process
    * @param delay libvirt's {@code auto_start_delay}
    * @param isEnding whether the daemon is about to exit
    */
   public record Host(
-      StoreWatch store,
+      BooleanSupplier grantsLeases,
       GuestNotes notes,
       LocalDefinitions definitions,
       GuestStarts starts,
@@ -128,8 +133,19 @@ public final class DelayedAutostart {
   private boolean canStart(GuestNote.Autostart guest) {
     return !host.isEnding().getAsBoolean()
         && host.starts().canCallLibvirt()
-        && (!guest.needsLeases() || host.store().member().isPresent())
-        && !host.definitions().lacksStorage(guest.name());
+        && (!guest.needsLeases() || host.grantsLeases().getAsBoolean())
+        && hasStorage(guest.name());
+  }
+
+  private boolean hasStorage(String guest) {
+    boolean isMissing = host.definitions().lacksStorage(guest);
+    if (isMissing && warnedOf.add(guest)) {
+      host.warning()
+          .accept(
+              "the autostart of guest %s waits for a mount or a device with its disks; make that available, and the guest starts"
+                  .formatted(guest));
+    }
+    return !isMissing;
   }
 
   private void start(UUID uuid, GuestNote.Autostart guest) {

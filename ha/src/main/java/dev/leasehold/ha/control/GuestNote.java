@@ -77,7 +77,6 @@ public record GuestNote(
    */
   public record Ending(
       String name, RunId run, Cause cause, Optional<List<String>> disks, Optional<Instant> at) {
-
     /** Returns the end of a process of which only the cause is known. */
     public static Ending unseen(String name, RunId run, Cause cause) {
       return new Ending(name, run, cause, Optional.empty(), Optional.empty());

@@ -179,7 +179,6 @@ public final class StartGate {
   }
 
   private void checkStart(Guest guest, GuestProcess process) throws LeaseFailure {
-
     Optional<GuestRecord> last;
     boolean isCopy;
     try {

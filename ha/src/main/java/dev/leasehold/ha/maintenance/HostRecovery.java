@@ -315,7 +315,6 @@ public final class HostRecovery {
     }
     try {
       if (records.isPresent() && isFirst) {
-
         for (String subject : records.get().policies().keySet()) {
           records.get().change(subject, it -> it);
         }

@@ -61,7 +61,7 @@ public record Mobility(
         .or(() -> cause(Limit.PEER_MEMORY, MoveCause.Code.PEER_MEMORY));
   }
 
-  /** Says why the guest does not migrate if no record carries its snapshots to a host with HA. */
+  /** Says why the guest does not migrate if no record carries its snapshots. */
   Optional<MoveCause> obstacleOfSnapshots() {
     return cause(Limit.SNAPSHOTS, MoveCause.Code.SNAPSHOTS);
   }

@@ -47,7 +47,7 @@ public final class Placement {
   public static final FailoverObstacle NO_HOST =
       new FailoverObstacle(
           "no other host is available",
-          "another host must be up, have HA on, and be neither drained nor paused");
+          "another host must be up, and be neither drained nor paused");
 
   /**
    * The choice for one guest. It has a target or an obstacle, or both if its target has a doubt.

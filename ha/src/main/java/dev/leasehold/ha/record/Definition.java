@@ -81,7 +81,6 @@ public record Definition(
    */
   public record Local(
       String name, String xml, List<String> disks, Instant written, boolean hasAutostart) {
-
     /** Parses the hardware of the definition. */
     public Hardware hardware() {
       return Hardware.of(xml);

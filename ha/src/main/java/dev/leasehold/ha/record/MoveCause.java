@@ -80,7 +80,6 @@ public record MoveCause(Code code, List<String> details, Optional<MoveCause> nex
             + " hand"),
     RECORD_OUTDATED("its record does not name its present disks yet"),
     RECORD_UNWRITABLE("its record cannot be written; see \"leasehold status\""),
-
     /** The detail is the veto, the doubt or the fault of an image that may prevent the start. */
     START_IN_DOUBT("%s"),
     /** The detail is libvirt's error. */

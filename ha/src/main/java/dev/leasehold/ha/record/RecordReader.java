@@ -108,7 +108,6 @@ final class RecordReader {
       Optional<Newest> newest,
       Optional<String> refusal,
       boolean isUnmarkedReplay) {
-
     Optional<GuestRecord> record() {
       return newest.map(Newest::record);
     }

@@ -86,7 +86,8 @@ public final class ConfinementCheck {
     return Optional.of(
         Topic.PERMISSIONS.warning(
             message
-                + ": a guest that escapes from QEMU can become root here, and with HA on all hosts",
+                + ": a guest that escapes from QEMU can become root here, and in a cluster on all"
+                + " hosts",
             remedy));
   }
 }

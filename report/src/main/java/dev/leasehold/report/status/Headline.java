@@ -75,7 +75,7 @@ public record Headline(Level level, @JsonProperty("words") String line, boolean 
         cluster
             .filter(report -> usage.isProtected() && report.hasGuestRecords())
             .map(ClusterSummary::new);
-    // A host with HA that has yet to read the records may lack guests that are down.
+    // A member of a cluster that has yet to read the records may lack guests that are down.
     boolean isUnconfirmed = !cluster.flatMap(it -> it.host().covered()).orElse(true);
     boolean isNotice =
         isUnconfirmed || !usage.isProtected() || problems.stream().anyMatch(Problem::isMuted);

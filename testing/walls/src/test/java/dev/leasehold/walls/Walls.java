@@ -297,7 +297,7 @@ final class Walls {
   }
 
   private static final Set<String> USERS_OF_JACKSON =
-      Set.of("Json", "ReportJson",  "StatusSocket", "DaemonInquiry");
+      Set.of("Json", "ReportJson", "StatusSocket", "DaemonInquiry");
 
   /** Jackson takes long to load, and the jar of the library does not contain it. */
   static final ArchRule ONLY_OUTPUT_USES_JACKSON =

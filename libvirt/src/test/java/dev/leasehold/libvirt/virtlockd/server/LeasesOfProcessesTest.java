@@ -256,7 +256,6 @@ class LeasesOfProcessesTest {
   /** libvirt asks for the disks of such a guest only at the resume, when its start is long over. */
   @Test
   void aGuestThatIsStartedPausedIsRecordedBeforeItFirstRuns(@TempDir Path own) throws Exception {
-
     Path leases = Files.createDirectory(own.resolve("leases"));
     TestHost host = new TestHost(own, "kvm4", TestHost.config(leases, TestHost.Setting.PLAIN));
     try (host) {

@@ -208,7 +208,6 @@ final class TestHost implements AutoCloseable {
   }
 
   static LeaseholdConfig config(Path leaseDirectory, Setting setting) {
-
     return new LeaseholdConfig(
         setting.autoDiskLeases(),
         leaseDirectory.toString(),

@@ -144,7 +144,9 @@ class FailoverCheckRuns {
   }
 
   private static void hostWithoutTheKey(LibvirtLab lab) {
-    assertThat(await(lab, "a", "status --no-wait", said -> said.contains("host labb has no HA")))
+    assertThat(
+            await(
+                lab, "a", "status --no-wait", said -> said.contains("host labb keeps no records")))
         .contains("it lacks the cluster key");
     await(lab, "b", "check", said -> said.contains("leasehold key import"));
     assertThat(lab.leasehold("a", "check").output())

@@ -106,7 +106,7 @@ final class SimControllers implements Ports.DaemonPort {
       this.autostart =
           new DelayedAutostart(
               new DelayedAutostart.Host(
-                  ports.cluster(),
+                  () -> ports.cluster().member().isPresent(),
                   ports.notes(),
                   ports.definitions(),
                   ports.starts(),

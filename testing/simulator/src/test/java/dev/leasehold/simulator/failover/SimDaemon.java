@@ -15,6 +15,7 @@ import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.ha.control.DelayedAutostart;
 import dev.leasehold.ha.control.StartGate;
 import dev.leasehold.ha.control.StoreLoss;
 import dev.leasehold.ha.record.GuestRecord.End;
@@ -261,16 +262,22 @@ final class SimDaemon {
     }
   }
 
-  /** Asks whether a new process may go on. */
-  void admit(Qemu qemu) throws IOException {
+  /** A call of libvirt that a host with only locks answers. */
+  @FunctionalInterface
+  interface AutostartCall {
+    void make(DelayedAutostart autostart) throws LeaseFailure;
+  }
+
+  /** Like {@link #gate(Qemu, GateCall)}, for a call that a host with only locks answers too. */
+  void gate(Qemu qemu, GateCall ofMember, AutostartCall withOnlyLocks) throws IOException {
     try {
       if (!isMember()) {
-        controllers.autostart().admit(qemu.named());
+        withOnlyLocks.make(controllers.autostart());
       }
     } catch (LeaseFailure e) {
       throw new IOException(e.message(), e);
     }
-    gate(qemu, gate -> gate.admit(qemu.named()));
+    gate(qemu, ofMember);
   }
 
   private void join() throws IOException, LeaseException {

@@ -378,7 +378,10 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
           if (faults.contains(Fault.SPOILS_STATUS)) {
             startUnchecked(qemu);
           }
-          daemon.gate(qemu, gate -> gate.starts(guest, SimGuestProcess.of(world, qemu)));
+          daemon.gate(
+              qemu,
+              gate -> gate.starts(guest, SimGuestProcess.of(world, qemu)),
+              it -> it.checkFiles(guest, Optional.of(SimGuestProcess.of(world, qemu))));
           acquire(qemu, HoldMode.EXCLUSIVE, AcquireOptions.DEFAULT);
           definition.guest().hasAcquiredLeases();
           daemon.gate(qemu, gate -> gate.beforeExec(guest, SimGuestProcess.of(world, qemu)));
@@ -447,7 +450,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   /** Has the gate admit a process, and runs the rest of its start. A failure ends the process. */
   private void run(Qemu qemu, SimDaemon.Work rest) throws IOException, LeaseException {
     try {
-      daemon.admit(qemu);
+      daemon.gate(qemu, gate -> gate.admit(qemu.named()), it -> it.admit(qemu.named()));
       rest.run();
     } finally {
       if (!qemu.runs()) {
