@@ -20,7 +20,9 @@ import dev.leasehold.daemon.http.ListenAddress;
 import dev.leasehold.daemon.startup.Settings;
 import dev.leasehold.report.hostdaemon.DaemonSocket;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 import picocli.CommandLine.Command;
@@ -120,7 +122,7 @@ final class DaemonCommand extends Subcommand {
             files.remarks().forEach(terminal::printError);
             return new Settings(
                 options(terminal, files, place.apply(sanlock)),
-                Environment.of(DaemonSocket.environment(files.config())),
+                environment(files.config()),
                 logLevel.priority,
                 Optional.of(
                     new Settings.Leases(
@@ -130,6 +132,17 @@ final class DaemonCommand extends Subcommand {
     } catch (BadOptionException e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, e.message());
     }
+  }
+
+  /** The daemon that the host's own file configures owns the host's state, wherever it listens. */
+  private Environment environment(LeaseholdConfig config) {
+    Map<String, String> variables = new HashMap<>(DaemonSocket.environment(config));
+    if (leaseholdConf.isEmpty()
+        && System.getenv("LEASEHOLD_CONF") == null
+        && System.getenv("SANLOCK_RUN_DIR") == null) {
+      variables.putIfAbsent("LEASEHOLD_STATE_DIR", StateDirectory.path().toString());
+    }
+    return Environment.of(variables);
   }
 
   private DaemonOptions options(Terminal terminal, ConfigFiles leases, Path sanlock)

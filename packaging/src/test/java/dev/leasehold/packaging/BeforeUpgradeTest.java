@@ -85,15 +85,18 @@ class BeforeUpgradeTest {
   }
 
   @Test
-  void aHostWithAKeyIsRefusedOnlyIfItsNoneHasKeptHaOff() throws Exception {
+  void aHostWithAKeyIsRefusedOnlyIfItHasHadHaOrHasAnotherManager() throws Exception {
     Files.writeString(directory.resolve("cluster.key"), "secret");
-    optOut();
-    fakeProgram("systemctl", "exit 1");
-    assertThat(run("upgrade")).isEqualTo(ACCEPTED);
-    setForCluster("none");
-    assertThat(refusal()).contains("leasehold settings restart_guests chosen");
     fakeProgram("systemctl", "exit 0");
     assertThat(refusal()).contains("VDSM", "put the key aside");
+    fakeProgram("systemctl", "exit 1");
+    optOut();
+    assertThat(run("upgrade")).isEqualTo(ACCEPTED);
+    Files.createFile(Files.createDirectory(directory.resolve("failover")).resolve("machine"));
+    assertThat(refusal()).contains("leasehold settings restart_guests chosen");
+    Files.delete(directory.resolve("failover/machine"));
+    setForCluster("none");
+    assertThat(refusal()).contains("leasehold settings restart_guests chosen");
   }
 
   @Test

@@ -32,7 +32,7 @@ class LibvirtToolRuns {
   @BeforeAll
   void bootHosts() throws Exception {
     hosts = HostPair.boot("libvirt-tools", "trixie-tools");
-    // Only hosts with HA keep records, and check each start against them.
+    // Only the members of a cluster keep records, and check each start against them.
     hosts.formCluster();
     kvm1 = hosts.kvm1();
     kvm2 = hosts.kvm2();

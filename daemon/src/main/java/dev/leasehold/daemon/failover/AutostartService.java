@@ -66,8 +66,8 @@ public final class AutostartService extends Service {
     Path state = context.environment().stateDirectory();
     Records notes = FailoverService.notesUntilBoot(context);
     return new DelayedAutostart.Host(
-        () ->
-            cluster.cluster().watch().member().isPresent() && LockSocket.unasked(config).isEmpty(),
+        () -> cluster.cluster().watch().member().isPresent(),
+        () -> LockSocket.unasked(config).isEmpty(),
         new GuestNotes(notes, notes), // No note of an autostart outlasts a boot.
         new DefinitionFiles(config, state, context.clock(), context.log()::info),
         new GuestStarter(

@@ -35,6 +35,9 @@ public final class DelayedAutostart {
   /** The guests that this boot has yet to start. */
   private final Map<UUID, GuestNote> due = new ConcurrentHashMap<>();
 
+  /** The guests for which libvirt's own autostart has asked, and was made to give up. */
+  private final Set<UUID> asked = ConcurrentHashMap.newKeySet();
+
   /** The guests whose wait for their storage was logged. Only {@link #startDue} uses this. */
   private final Set<String> warnedOf = new HashSet<>();
 
@@ -47,13 +50,15 @@ public final class DelayedAutostart {
   /**
    * The ports to this host.
    *
-   * @param grantsLeases whether this host has joined its store, and libvirt asks it for leases
+   * @param hasJoined whether this host has joined its store
+   * @param libvirtAsks whether libvirt is configured to ask for the leases of all disks
    * @param hasProcess whether the guest with a UUID and a name has a process
    * @param delay libvirt's {@code auto_start_delay}
    * @param isEnding whether the daemon is about to exit
    */
   public record Host(
-      BooleanSupplier grantsLeases,
+      BooleanSupplier hasJoined,
+      BooleanSupplier libvirtAsks,
       GuestNotes notes,
       LocalDefinitions definitions,
       GuestStarts starts,
@@ -74,6 +79,7 @@ public final class DelayedAutostart {
   /** Refuses the process of libvirt's own autostart, and admits any other. */
   public void admit(Guest guest) throws LeaseFailure {
     if (!host.starts().hasLibvirtAnswered()) {
+      asked.add(guest.uuid());
       AutostartRules.refuseLibvirtsStart(guest, due.getOrDefault(guest.uuid(), GuestNote.NONE));
     } else if (!isOwnStart(guest)) {
       // A person has taken charge of the guest.
@@ -124,17 +130,23 @@ public final class DelayedAutostart {
       GuestNote.Autostart autostart = guest.getValue().autostart().orElseThrow();
       if (host.hasProcess().test(guest.getKey(), autostart.name())) {
         finish(guest.getKey());
-      } else if (due.containsKey(guest.getKey()) && canStart(autostart)) {
+      } else if (due.containsKey(guest.getKey()) && canStart(guest.getKey(), autostart)) {
         start(guest.getKey(), autostart);
       }
     }
   }
 
-  private boolean canStart(GuestNote.Autostart guest) {
+  private boolean canStart(UUID uuid, GuestNote.Autostart guest) {
     return !host.isEnding().getAsBoolean()
         && host.starts().canCallLibvirt()
-        && (!guest.needsLeases() || host.grantsLeases().getAsBoolean())
+        && (!guest.needsLeases() || getsLeases(uuid))
         && hasStorage(guest.name());
+  }
+
+  /** A site that names its leases in the guests' definitions has libvirt ask for only those. */
+  private boolean getsLeases(UUID guest) {
+    return host.hasJoined().getAsBoolean()
+        && (asked.contains(guest) || host.libvirtAsks().getAsBoolean());
   }
 
   private boolean hasStorage(String guest) {

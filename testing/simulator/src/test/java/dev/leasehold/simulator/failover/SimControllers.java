@@ -107,6 +107,7 @@ final class SimControllers implements Ports.DaemonPort {
           new DelayedAutostart(
               new DelayedAutostart.Host(
                   () -> ports.cluster().member().isPresent(),
+                  () -> true,
                   ports.notes(),
                   ports.definitions(),
                   ports.starts(),
