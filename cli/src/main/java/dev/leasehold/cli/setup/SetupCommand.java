@@ -104,7 +104,7 @@ public final class SetupCommand extends Subcommand {
     // With --remove there is no operand, and this path is not used.
     Path directory = Path.of(storePath.orElse("")).toAbsolutePath().normalize();
     LeaseDirectory leases = new LeaseDirectory(directory.toString(), LeaseDirectory.Origin.NAMED);
-    return options.remove ? remove(leases, terminal) : setUp(leases, terminal);
+    return options.remove ? remove(terminal) : setUp(leases, terminal);
   }
 
   private int setUp(LeaseDirectory leases, Terminal terminal) throws Failure {
@@ -240,7 +240,7 @@ public final class SetupCommand extends Subcommand {
     found.forEach(it -> plan.note(it.cause() + "; " + it.remedy() + "."));
   }
 
-  private int remove(LeaseDirectory leases, Terminal terminal) throws Failure {
+  private int remove(Terminal terminal) throws Failure {
     LibvirtPart.requireNoHolders();
     SetupHost machine = machine(HostName.current(), OptionalInt.empty());
     Plan plan = new Plan();

@@ -138,11 +138,11 @@ public final class StartGate {
   }
 
   /**
-   * Refuses a process whose status file cannot be read. Whoever can write an image can make that
-   * file invalid XML, by the name of a backing file. Does not block.
+   * Returns the refusal of a process whose status file cannot be read. Whoever can write an image
+   * can make that file invalid XML, by the name of a backing file. Does not block.
    */
-  public void startsUnchecked(Guest guest) throws LeaseFailure {
-    throw noted(unreadableStatus(guest));
+  public LeaseFailure refuseUnchecked(Guest guest) {
+    return noted(unreadableStatus(guest));
   }
 
   static LeaseFailure unreadableStatus(Guest guest) {

@@ -38,7 +38,7 @@ public record ControlledStarts(GuestScheduler scheduler, LocalGuests guests)
 
   @Override
   public void startsUnchecked(Guest guest) throws LeaseFailure {
-    scheduler.gateOf(guest).startsUnchecked(guest);
+    throw scheduler.gateOf(guest).refuseUnchecked(guest);
   }
 
   @Override

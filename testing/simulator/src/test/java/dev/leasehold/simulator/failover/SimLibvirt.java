@@ -401,7 +401,11 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
   private void startUnchecked(Qemu qemu) throws IOException {
     try {
-      daemon.gate(qemu, gate -> gate.startsUnchecked(qemu.named()));
+      daemon.gate(
+          qemu,
+          gate -> {
+            throw gate.refuseUnchecked(qemu.named());
+          });
     } catch (IOException e) {
       throw new IOException("QEMU has failed");
     }
