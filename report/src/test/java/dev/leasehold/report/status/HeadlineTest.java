@@ -83,10 +83,10 @@ class HeadlineTest {
   }
 
   @Test
-  void aHostWithoutHaMayHaveFurtherGuests() {
+  void aHostWithoutRecordsMayHaveFurtherGuests() {
     Problem without = ProblemKind.HOST_WITHOUT_HA.problem().with(Field.HOST, "kvm3");
     assertThat(headline(State.RUNNING, Ha.ON, without).line())
-        .startsWith("All 2 known guests run, but host kvm3 has no HA");
+        .startsWith("All 2 known guests run, but host kvm3 keeps no records");
   }
 
   @Test
