@@ -259,7 +259,8 @@ public final class GuestsCommand extends Subcommand {
   /** Lists the guests of a host that has only locks, and so keeps no records. */
   private void listOwnGuests(LeaseholdConfig config, Terminal terminal) throws Failure {
     LeaseDirectory leases = LeaseDirectory.ofDaemon(config.diskLeaseDir());
-    Optional<Report> report = View.of(leases, Detail.HOSTS, terminal).report().report();
+    View view = View.of(leases, Detail.HOSTS, terminal);
+    Optional<Report> report = view.report().report();
     if (report.isEmpty()) {
       throw new Failure(
           ExitCode.UNAVAILABLE,
@@ -275,7 +276,7 @@ public final class GuestsCommand extends Subcommand {
           "no guest %s holds leases on this host%n\"leasehold guests\" shows those that are known."
               .formatted(Printable.line(guestName.get())));
     }
-    new Listing(rows, List.of(), Optional.empty(), Optional.empty()).print(config, json, terminal);
+    new Listing(rows, List.of(), Optional.empty(), view.staleness()).print(config, json, terminal);
   }
 
   /**

@@ -131,7 +131,7 @@ public final class View {
   }
 
   /** Says why the store cannot be read, and how old the last known state is. */
-  Optional<String> staleness() {
+  public Optional<String> staleness() {
     return store.staleness(store.readAt(), HostPorts.clock().wallTime());
   }
 
