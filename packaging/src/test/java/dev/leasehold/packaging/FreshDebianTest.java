@@ -240,6 +240,7 @@ class FreshDebianTest {
     assertThat(host.until("leasehold status --monitor | grep 'cannot start'")).contains(file);
     host.ok("cp /root/right " + file);
     host.until("leasehold status | grep -E '^(protected|All |The only )'");
+    refused(host, "runuser -u nobody -- leasehold status --monitor", "LEASEHOLD UNKNOWN");
   }
 
   private static void aDaemonThatCrashesAtEveryStartHangsNobody(DebianHost host) throws Exception {

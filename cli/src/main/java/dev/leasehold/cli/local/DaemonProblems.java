@@ -41,13 +41,19 @@ public final class DaemonProblems {
 
   /** Returns the problems that matter to a command about a directory, the most urgent first. */
   static List<Problem> of(LeaseDirectory directory, DaemonAnswer daemon) {
-    if (daemon instanceof DaemonAnswer.NoAnswer mute && mute.isForbidden()) {
-      // A user of "leasehold run" without a lease directory needs no daemon.
-      return directory.isDefault()
-          ? List.of()
-          : List.of(unreachable(mute.why(), "run this as root"));
-    }
+    // A user of "leasehold run" without a lease directory needs no daemon.
+    return directory.isDefault()
+            && daemon instanceof DaemonAnswer.NoAnswer mute
+            && mute.isForbidden()
+        ? List.of()
+        : forMonitor(directory, daemon);
+  }
 
+  /** Returns the problems for a monitor, which asks about the host, whichever user runs it. */
+  static List<Problem> forMonitor(LeaseDirectory directory, DaemonAnswer daemon) {
+    if (daemon instanceof DaemonAnswer.NoAnswer mute && mute.isForbidden()) {
+      return List.of(unreachable(mute.why(), "run this as root"));
+    }
     if (LockSocket.isVirtlockds()) {
       return List.of(LockSocket.VIRTLOCKD_ANSWERS);
     }

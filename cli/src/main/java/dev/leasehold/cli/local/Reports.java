@@ -94,7 +94,10 @@ public final class Reports {
       }
     }
     DaemonAnswer daemon = DaemonInquiry.ask(directory);
-    List<Problem> problems = DaemonProblems.of(directory, daemon);
+    List<Problem> problems =
+        detail == Detail.VERDICT
+            ? DaemonProblems.forMonitor(directory, daemon)
+            : DaemonProblems.of(directory, daemon);
     boolean isOwnStatus =
         purpose == Purpose.STATUS && directory.origin() == LeaseDirectory.Origin.DAEMON;
     if (isOwnStatus && daemon instanceof DaemonAnswer.Sanlock && problems.isEmpty()) {
