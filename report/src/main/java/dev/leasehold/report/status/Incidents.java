@@ -163,7 +163,7 @@ public final class Incidents {
     return switch (kind) {
       case DISK_UNAVAILABLE, LIBVIRT_UNPROTECTED -> 100;
       case HOST_UNPROTECTED, GUEST_HALTED -> 101;
-      case HOST_UNFIT, HOST_DRAINED -> 102;
+      case HOST_UNFIT, HOST_DRAINED, FAILOVER_FAILS -> 102;
       default -> Integer.MAX_VALUE;
     };
   }
@@ -269,6 +269,10 @@ public final class Incidents {
       case DISK_UNAVAILABLE ->
           kind == ProblemKind.HOST_LOSS_NOT_COVERED || isDowntimeOf(problem, cause);
       case GUEST_HALTED -> isDowntimeOf(problem, cause);
+      // Both the records and the promises need the cluster key.
+      case FAILOVER_FAILS ->
+          kind == ProblemKind.OUTAGE_NOT_SURVIVED
+              && problem.get(Field.CAUSE).equals(cause.get(Field.CAUSE));
       case LIBVIRT_UNPROTECTED, HOST_UNPROTECTED ->
           isOfSameHost
               && (kind == ProblemKind.HOST_UNFIT || kind == ProblemKind.GUEST_WITHOUT_LEASES);

@@ -90,6 +90,15 @@ class HeadlineTest {
   }
 
   @Test
+  void aMissingKeyIsOneProblem() {
+    Problem outage = ProblemKind.OUTAGE_NOT_SURVIVED.problem().because("no key");
+    Problem failover = ProblemKind.FAILOVER_FAILS.problem().because("no key");
+    assertThat(headline(State.RUNNING, Ha.ON, outage, failover).line())
+        .contains("failover does not work: no key")
+        .doesNotContain("more problem");
+  }
+
+  @Test
   void aGuestThatIsDownIsCritical() {
     Headline headline = headline(State.FAILED, Ha.ON, SLOW, DOWN, OFFLINE);
     assertThat(headline.line())
