@@ -84,7 +84,8 @@ class StorageOutageRuns {
           () -> {
             String web = lab.disk("web.raw");
             lab.define("a", "web", web);
-            lab.define("b", "web", web);
+            String xml = lab.virsh("a", "dumpxml", "web").succeeded().output();
+            lab.sh("b", "virsh define /dev/stdin <<'END'\n%s\nEND".formatted(xml));
             lab.define("b", "db", lab.disk("db.raw"));
             lab.start("a", "web").succeeded();
             lab.start("b", "db").succeeded();
