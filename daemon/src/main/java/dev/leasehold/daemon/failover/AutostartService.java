@@ -10,7 +10,6 @@ import dev.leasehold.daemon.service.Service;
 import dev.leasehold.ha.control.DelayedAutostart;
 import dev.leasehold.ha.control.GuestNotes;
 import dev.leasehold.ha.host.DefinitionFiles;
-import dev.leasehold.ha.host.GuestStarter;
 import dev.leasehold.ha.host.LocalGuests;
 import dev.leasehold.libvirt.check.LockSocket;
 import dev.leasehold.libvirt.domain.DomainStatus;
@@ -70,15 +69,7 @@ public final class AutostartService extends Service {
         () -> LockSocket.unasked(config).isEmpty(),
         new GuestNotes(notes, notes), // No note of an autostart outlasts a boot.
         new DefinitionFiles(config, state, context.clock(), context.log()::info),
-        new GuestStarter(
-            config,
-            context.manager(),
-            context.world(),
-            libvirt.libvirt(),
-            libvirt.watch(),
-            state,
-            cluster.log(),
-            this::isClosed),
+        FailoverService.guestStarter(context, config, libvirt, cluster, this::isClosed),
         guests::hasProcess,
         context.tasks(),
         FailoverService.autostartDelay(),

@@ -72,6 +72,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
@@ -197,15 +198,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
             openNotes(state),
             guests,
             definitions,
-            new GuestStarter(
-                config,
-                context.manager(),
-                context.world(),
-                libvirt.libvirt(),
-                libvirt.watch(),
-                state,
-                cluster.log(),
-                this::isClosed),
+            guestStarter(context, config, libvirt, cluster, this::isClosed),
             Optional.of(requesting(store, machine, state)),
             site);
     GuestScheduler scheduler = new GuestScheduler(ports);
@@ -337,6 +330,24 @@ public final class FailoverService extends Service implements LeaseListener, Gue
   private static void makePrivate(Path directory) throws IOException {
     Files.setPosixFilePermissions(
         Files.createDirectories(directory), PosixFilePermissions.fromString("rwx------"));
+  }
+
+  /** Creates the port through which the daemon starts guests, in either mode of the host. */
+  static GuestStarter guestStarter(
+      DaemonContext context,
+      LeaseholdConfig config,
+      GuestWatchService libvirt,
+      ClusterService cluster,
+      BooleanSupplier isClosed) {
+    return new GuestStarter(
+        config,
+        context.manager(),
+        context.world(),
+        libvirt.libvirt(),
+        libvirt.watch(),
+        context.environment().stateDirectory(),
+        cluster.log(),
+        isClosed);
   }
 
   /** Returns libvirt's {@code auto_start_delay}. */
