@@ -25,8 +25,8 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * Creates the services that a daemon's settings ask for, and starts them in order. Only this class
- * asks for the {@link Mode} of the host.
+ * Creates the services that a daemon's settings ask for, and starts them in order. In the daemon,
+ * only this class asks for the {@link Mode} of the host.
  */
 record ServiceWiring(DaemonContext context, OpenServices.Starter starter, DaemonView view) {
 

@@ -110,7 +110,10 @@ public final class DaemonProblems {
             + ShellWord.of(directory.path()));
   }
 
-  /** A missing daemon is no problem for a command about a directory that is not this host's own. */
+  /**
+   * Returns the problems of a host on which no daemon runs. A lease directory that the daemon is
+   * not configured for does not need it.
+   */
   private static List<Problem> ofAbsent(LeaseDirectory directory) {
     boolean isOwn = directory.origin() == LeaseDirectory.Origin.DAEMON;
     if (directory.origin() != LeaseDirectory.Origin.NAMED && LockSocket.unasked().isPresent()) {

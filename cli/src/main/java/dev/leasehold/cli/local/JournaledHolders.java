@@ -104,7 +104,7 @@ public record JournaledHolders(Optional<NotedHolders> noted) {
    */
   record Abandoned(
       boolean hangs, boolean mayRenew, HolderNames holders, Instant lost, boolean reset) {
-    /** Describes the danger at the time {@code now}. */
+    /** Says which guests run without a renewal of their leases, and when those leases expire. */
     String message(Instant now) {
       String first =
           hangs

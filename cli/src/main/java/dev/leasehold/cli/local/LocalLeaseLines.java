@@ -16,7 +16,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** Describes the disks of the runs that have no lease files. */
+/** Describes the disks that {@code leasehold run} protects without a lease directory. */
 public final class LocalLeaseLines {
   private LocalLeaseLines() {}
 

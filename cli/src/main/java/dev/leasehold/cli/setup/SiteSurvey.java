@@ -115,7 +115,10 @@ record SiteSurvey(
     return lockspace.filter(it -> it.first().hasLeaseholdFormat()).isPresent();
   }
 
-  /** Whether the store appears to belong to a cluster. Sealed records may have outlasted one. */
+  /**
+   * Whether the store appears to belong to a cluster. Records of guests do not count as a sign,
+   * because they stay in the store after the last member has left.
+   */
   boolean isCluster() {
     return hasLeaseholdFormat() || hasOtherMember();
   }

@@ -13,9 +13,9 @@ enum DiskRemedy {
   REPAIR,
   /** The guest has HA. */
   FAILOVER,
-  /** The guest has no HA. */
+  /** The guest is in a cluster but has no HA, so a person runs {@code leasehold start}. */
   START,
-  /** The host has only locks. */
+  /** The host has only locks, so a person defines and starts the guest on another host. */
   BY_HAND;
 
   /** Returns the steps in words for people. */

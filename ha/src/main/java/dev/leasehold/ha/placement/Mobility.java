@@ -61,7 +61,10 @@ public record Mobility(
         .or(() -> cause(Limit.PEER_MEMORY, MoveCause.Code.PEER_MEMORY));
   }
 
-  /** Says why the guest does not migrate if no record carries its snapshots. */
+  /**
+   * Returns the obstacle for a guest that has snapshots but no record. Only a record takes the
+   * definitions of snapshots to another host.
+   */
   Optional<MoveCause> obstacleOfSnapshots() {
     return cause(Limit.SNAPSHOTS, MoveCause.Code.SNAPSHOTS);
   }

@@ -269,7 +269,7 @@ public final class Incidents {
       case DISK_UNAVAILABLE ->
           kind == ProblemKind.HOST_LOSS_NOT_COVERED || isDowntimeOf(problem, cause);
       case GUEST_HALTED -> isDowntimeOf(problem, cause);
-      // Both the records and the promises need the cluster key.
+      // A missing cluster key prevents both a failover and the survival of a storage outage.
       case FAILOVER_FAILS ->
           kind == ProblemKind.OUTAGE_NOT_SURVIVED
               && problem.get(Field.CAUSE).equals(cause.get(Field.CAUSE));
