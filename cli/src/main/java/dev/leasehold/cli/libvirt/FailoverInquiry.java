@@ -29,6 +29,7 @@ import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSighting;
 import dev.leasehold.storage.Reason;
@@ -61,18 +62,43 @@ public final class FailoverInquiry {
    */
   static FailoverFacts facts(GuestStore store, LeaseholdConfig config, DaemonReport daemon)
       throws IOException {
-    return facts(store, config, host -> isAlive(host, daemon, config));
+    List<Problem> problems = daemon.report().map(Report::problems).orElse(List.of());
+    List<GuestStore.Offer> offers = withStaleMarks(store.offers(), problems);
+    return facts(store, offers, config, host -> isAlive(host, daemon, config));
   }
 
   static FailoverFacts facts(GuestStore store, LeaseholdConfig config, Predicate<Member> isAlive)
       throws IOException {
+    return facts(store, store.offers(), config, isAlive);
+  }
+
+  private static FailoverFacts facts(
+      GuestStore store,
+      List<GuestStore.Offer> offers,
+      LeaseholdConfig config,
+      Predicate<Member> isAlive)
+      throws IOException {
     return new FailoverFacts(
         store.records(),
-        store.offers(),
+        offers,
         store.policies(),
         isAlive,
         config.restarts()::rank,
         HostPorts.clock().wallTime());
+  }
+
+  /**
+   * Marks the offers that live hosts no longer renew. A command does not run for long enough to see
+   * that, so it goes by the problems that this host's daemon has found.
+   */
+  static List<GuestStore.Offer> withStaleMarks(
+      List<GuestStore.Offer> offers, List<Problem> problems) {
+    List<String> hosts =
+        problems.stream()
+            .filter(it -> it.kind() == ProblemKind.HOST_WITHOUT_HA)
+            .map(Problem::subject)
+            .toList();
+    return offers.stream().map(it -> hosts.contains(it.host()) ? it.asStale() : it).toList();
   }
 
   /**

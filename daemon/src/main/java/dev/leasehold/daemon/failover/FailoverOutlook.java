@@ -187,6 +187,6 @@ final class FailoverOutlook {
         .because(
             host.facts().keys().isEmpty()
                 ? "it lacks the cluster key"
-                : "it has another key or a wrong clock, or has yet to be set up or upgraded");
+                : "it has another key, or has yet to be set up or upgraded");
   }
 }

@@ -85,7 +85,7 @@ public record FailoverFacts(
   /** Returns the offers of the hosts on which failover works now, sorted by name. */
   public List<Offer> liveOffers() {
     return offers.stream()
-        .filter(offer -> offer.isFresh(now) && isAlive.test(offer.member()))
+        .filter(offer -> !offer.isStale() && isAlive.test(offer.member()))
         .sorted(Comparator.comparing(Offer::host).thenComparing(Offer::machine))
         .toList();
   }

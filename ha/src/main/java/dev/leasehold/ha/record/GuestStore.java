@@ -105,9 +105,23 @@ public final class GuestStore implements GuestRecords {
   /**
    * The highest serial number that this process has seen in each offer, by the name of its file.
    * These numbers are not kept on disk, because each host renews its offer once a minute. An old
-   * offer that a new process accepts still shows its age.
+   * offer that a new daemon accepts becomes stale like any other.
    */
   private final Map<String, Long> offerSerials = new ConcurrentHashMap<>();
+
+  /** The last renewal of each machine's offer that this process has seen. */
+  private final Map<String, Renewal> renewals = new ConcurrentHashMap<>();
+
+  /** The clock by which offers become stale. It stands still in a process that does not poll. */
+  private volatile LongSupplier offerClock = () -> 0;
+
+  /**
+   * One renewal of an offer.
+   *
+   * @param at the time in the offer, which only tells one renewal from the next
+   * @param seenAt when this process first read that renewal, by {@link #offerClock}
+   */
+  private record Renewal(Instant at, long seenAt) {}
 
   /**
    * What a host with failover publishes after a change and once a minute, for the {@link
@@ -122,6 +136,8 @@ public final class GuestStore implements GuestRecords {
    * @param obstacle why the host can start no guest at all, if that is so
    * @param agents the pids of the host's guests whose guest agent is connected; empty without
    *     {@code restart_wait}
+   * @param isStale whether the reader has watched this offer for three minutes without seeing a
+   *     renewal, as after its host has lost the cluster key. This is not stored
    */
   public record Offer(
       String machine,
@@ -134,10 +150,33 @@ public final class GuestStore implements GuestRecords {
       List<String> keys,
       Optional<FailoverObstacle> obstacle,
       List<Integer> agents,
-      Bulletin bulletin) {
+      Bulletin bulletin,
+      boolean isStale) {
     private static final Duration FRESH = Duration.ofMinutes(3);
 
-    /** Whether the host has renewed this offer so recently that its daemon probably still runs. */
+    /** Creates an offer that is not stale. */
+    public Offer(
+        String machine,
+        String host,
+        Member member,
+        Instant at,
+        MemoryCapacity room,
+        boolean fences,
+        Verdicts verdicts,
+        List<String> keys,
+        Optional<FailoverObstacle> obstacle,
+        List<Integer> agents,
+        Bulletin bulletin) {
+      this(
+          machine, host, member, at, room, fences, verdicts, keys, obstacle, agents, bulletin,
+          false);
+    }
+
+    /**
+     * Whether this offer is dated less than three minutes before a time, or later. That compares
+     * the clocks of two hosts, so it must not decide whether a host gets requests or guests: use
+     * {@link #isStale} for that.
+     */
     public boolean isFresh(Instant now) {
       return at.plus(FRESH).isAfter(now);
     }
@@ -145,7 +184,15 @@ public final class GuestStore implements GuestRecords {
     /** Returns this offer with another amount of free memory. */
     public Offer withRoom(MemoryCapacity left) {
       return new Offer(
-          machine, host, member, at, left, fences, verdicts, keys, obstacle, agents, bulletin);
+          machine, host, member, at, left, fences, verdicts, keys, obstacle, agents, bulletin,
+          isStale);
+    }
+
+    /** Returns this offer as one that its host no longer renews. */
+    public Offer asStale() {
+      return new Offer(
+          machine, host, member, at, room, fences, verdicts, keys, obstacle, agents, bulletin,
+          true);
     }
   }
 
@@ -235,7 +282,7 @@ public final class GuestStore implements GuestRecords {
   /**
    * Makes {@link #records}, {@link #survey} and {@link #policies} cheap enough for a daemon to call
    * every second. They then see a change that was made without this class up to 20 s late, or in a
-   * large cluster up to a minute late.
+   * large cluster up to a minute late. From now on, {@link #offers} also marks stale offers.
    *
    * @param nanos a clock that never jumps
    */
@@ -250,6 +297,7 @@ public final class GuestStore implements GuestRecords {
    */
   public void preparePolling(LongSupplier nanos, Executor marker) {
     listing.reuse(nanos, marker);
+    offerClock = nanos;
   }
 
   /** Creates the store for a command that only reads. */
@@ -638,7 +686,18 @@ public final class GuestStore implements GuestRecords {
 
   @Override
   public List<Offer> offers() throws IOException {
-    return hosts().values();
+    long now = offerClock.getAsLong();
+    return hosts().values().stream().map(it -> isOverdue(it, now) ? it.asStale() : it).toList();
+  }
+
+  /** Notes when an offer was last seen to change, and returns whether that is too long ago. */
+  private boolean isOverdue(Offer offer, long now) {
+    Renewal last =
+        renewals.merge(
+            offer.machine(),
+            new Renewal(offer.at(), now),
+            (known, read) -> known.at().equals(read.at()) ? known : read);
+    return now - last.seenAt() >= Offer.FRESH.toNanos();
   }
 
   /** Reads the newest offer under a host name. A reinstalled host has also left an older offer. */

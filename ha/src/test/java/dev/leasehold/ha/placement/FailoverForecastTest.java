@@ -184,6 +184,14 @@ class FailoverForecastTest {
     policies.put("m2", Policy.DEFAULT.withPause(THEN.plusSeconds(1)));
     policies.put("m3", Policy.DEFAULT.withDrained(true));
     dead.add(new Member(4, 1));
+    offers.add(SampleOffers.of(6, 999, records, Map.of()).asStale());
+    assertThat(placed()).containsExactly("a kvm5");
+  }
+
+  @Test
+  void aHostWhoseClockIsBehindTakesGuests() {
+    runs("a", 1, 1);
+    offer(0);
     Offer old = SampleOffers.of(6, 999, records, Map.of());
     offers.add(
         new Offer(
@@ -198,7 +206,7 @@ class FailoverForecastTest {
             Optional.empty(),
             List.of(),
             Bulletin.EMPTY));
-    assertThat(placed()).containsExactly("a kvm5");
+    assertThat(placed()).containsExactly("a kvm6");
   }
 
   @Test

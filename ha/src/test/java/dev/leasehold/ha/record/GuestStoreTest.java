@@ -29,6 +29,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.Arrays;
@@ -523,6 +524,22 @@ class GuestStoreTest {
     Files.move(
         Files.write(leases.resolve("older"), older), offer, StandardCopyOption.REPLACE_EXISTING);
     assertThat(store.offers()).isEmpty();
+  }
+
+  @Test
+  void anOfferIsStaleAfterThreeMinutesWithoutARenewalByTheReadersOwnClock() throws IOException {
+    AtomicLong nanos = new AtomicLong();
+    store.preparePolling(nanos::get);
+    GuestStore other = host("kvm2", key, CLUSTER);
+    offer(other, "m2");
+    assertThat(store.offers()).extracting(GuestStore.Offer::isStale).containsExactly(false);
+    nanos.addAndGet(Duration.ofSeconds(179).toNanos());
+    assertThat(store.offers()).extracting(GuestStore.Offer::isStale).containsExactly(false);
+    nanos.addAndGet(Duration.ofSeconds(1).toNanos());
+    assertThat(store.offers()).extracting(GuestStore.Offer::isStale).containsExactly(true);
+
+    other.offer(SampleOffers.of("m2", SampleRecords.KVM1, THEN.minusSeconds(3600), key.ids()));
+    assertThat(store.offers()).extracting(GuestStore.Offer::isStale).containsExactly(false);
   }
 
   @Test
