@@ -85,6 +85,7 @@ final class RecordFormat {
             .putItems("path", guest.paths().stream().map(RecordFormat::fields).toList())
             .put("bound", guest.hostBinding())
             .put("unfit", guest.unfitReason().map(UnfitReason::message).orElse(""))
+            .putAll("unfit_kind", guest.unfitReason().map(UnfitReason::kind).stream().toList())
             .put("digest", guest.digest())
             .putItems("lease", record.leases().stream().map(RecordFormat::fields).toList())
             .putAll("restarts", record.restarts().stream().map(CountedRestart::text).toList())
@@ -135,7 +136,7 @@ final class RecordFormat {
             DiskIdentity.allIn(head),
             paths,
             head.text("bound"),
-            UnfitReason.parse(head.text("unfit")),
+            UnfitReason.in(head),
             head.get("digest", Long::parseLong)),
         runIn(head),
         held,

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.record;
 
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -19,7 +21,7 @@ public record UnfitReason(Kind kind, String message) {
   public static final UnfitReason WITHDRAWN =
       new UnfitReason(Kind.WITHDRAWN, "it has run on a host that could not update its record");
 
-  /** The causes that the code tells apart. */
+  /** The causes that the code tells apart. Records store these names. */
   public enum Kind {
     BLOCK_JOB,
     WITHDRAWN,
@@ -32,10 +34,28 @@ public record UnfitReason(Kind kind, String message) {
     return new UnfitReason(Kind.DISK, message);
   }
 
-  /** Parses the field of a record, which has only the words. */
-  static Optional<UnfitReason> parse(String field) {
-    return Stream.of(IN_BLOCK_JOB, WITHDRAWN, ofDisk(field))
-        .filter(it -> !field.isEmpty() && it.message.equals(field))
-        .findFirst();
+  /**
+   * Reads the reason in the fields of a record. A kind of a later version still vetoes a restart.
+   */
+  static Optional<UnfitReason> in(Fields record) throws DamagedRecordException {
+    String message = record.text("unfit");
+    if (message.isEmpty()) {
+      return Optional.empty();
+    }
+    String kind = record.find("unfit_kind").orElseGet(() -> kindOfVersion060(message).name());
+    return Optional.of(
+        Stream.of(IN_BLOCK_JOB, WITHDRAWN)
+            .filter(it -> it.kind.name().equals(kind))
+            .findFirst()
+            .orElseGet(() -> ofDisk(message)));
+  }
+
+  /** Version 0.6.0 stores no kind. These are its messages, so they must never be reworded. */
+  private static Kind kindOfVersion060(String message) {
+    return switch (message) {
+      case "a block job was changing its disks" -> Kind.BLOCK_JOB;
+      case "it has run on a host that could not update its record" -> Kind.WITHDRAWN;
+      default -> Kind.DISK;
+    };
   }
 }
