@@ -307,6 +307,10 @@ public final class ProblemText {
                   "Power it off before its guests are started elsewhere");
       case GUEST_DOWN ->
           new Words("guest %s, %s, is DOWN: %s".formatted(guest, describeLoss(problem), cause));
+      case GUEST_NOT_SHUT_DOWN ->
+          new Words(
+              "guest %s on host %s has not shut down: %s"
+                  .formatted(guest, problem.get(Field.HOST), cause));
       case GUEST_HALTED -> new Words("guest %s is halted, because %s".formatted(guest, cause));
       case DISK_UNAVAILABLE ->
           new Words(
@@ -540,6 +544,7 @@ public final class ProblemText {
       case LIBVIRT_UNPROTECTED -> "libvirt no longer starts guests without leases";
       case GUEST_WITHOUT_LEASES -> "guest " + subject + " no longer runs without leases";
       case GUEST_DOWN -> "guest " + subject + " no longer waits for a restart";
+      case GUEST_NOT_SHUT_DOWN -> "the wait for the shutdown of guest " + subject + " is over";
       case GUEST_HALTED -> "guest " + subject + " is no longer halted";
       case DISK_UNAVAILABLE ->
           "guest " + subject + " can use its disks again, or no longer runs on that host";

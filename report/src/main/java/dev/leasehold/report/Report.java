@@ -211,6 +211,12 @@ public record Report(
     public enum State {
       /** The guest runs on a live host. */
       RUNNING,
+      /** The guest still runs, and has been told to shut down. */
+      STOPPING,
+      /** The guest runs, and is being migrated to another host. */
+      MIGRATING,
+      /** The guest still runs, and is being shut down for a start on another host. */
+      MOVING_COLD,
       /** The guest has a process and its leases, but its CPUs are stopped. */
       PAUSED,
       /**
@@ -230,7 +236,12 @@ public record Report(
       /** The guest's host is unresponsive, or this host cannot read the storage. */
       UNKNOWN,
       /** The guest has a process on this host, but no record that tells more. */
-      ACTIVE
+      ACTIVE;
+
+      /** Whether the guest runs on a live host, even if it is being stopped or moved. */
+      public boolean runs() {
+        return this == RUNNING || this == STOPPING || this == MIGRATING || this == MOVING_COLD;
+      }
     }
 
     /** Whether a guest has high availability. */
@@ -262,8 +273,8 @@ public record Report(
 
     /** Whether the guest is known to have a process on its host. */
     public boolean hasProcess() {
-      return Set.of(State.RUNNING, State.PAUSED, State.DISK_UNAVAILABLE, State.ACTIVE)
-          .contains(state);
+      return state.runs()
+          || Set.of(State.PAUSED, State.DISK_UNAVAILABLE, State.ACTIVE).contains(state);
     }
 
     private Guest with(State newState, boolean nowProtected, String newCause) {

@@ -123,6 +123,9 @@ public enum ProblemKind {
   /** A guest with high availability has crashed, was lost or is halted, and does not run yet. */
   GUEST_DOWN(CRITICAL, FAILOVER, DOWNTIME, OF_CLUSTER, MAY_BE_MUTED),
 
+  /** A guest that was told to shut down, for a stop or a cold move, still runs. */
+  GUEST_NOT_SHUT_DOWN(WARNING, FAILOVER, OF_CLUSTER, MAY_BE_MUTED),
+
   /**
    * An I/O error, its own watchdog or a panic has stopped the CPUs of a guest of this host. It is
    * critical if libvirt has left the guest paused after a job such as a migration.

@@ -54,8 +54,8 @@ final class GuestOutages {
     for (Guest guest : guests) {
       boolean isWell =
           switch (guest.state()) {
-            case RUNNING, PAUSED, ACTIVE, STOPPED -> true;
-            default -> false;
+            case PAUSED, ACTIVE, STOPPED -> true;
+            default -> guest.state().runs();
           };
       Outage open = outages.get(guest.name());
       if (open != null && open.end().isEmpty()) {

@@ -211,14 +211,16 @@ public final class ClusterOverview {
               .filter(it -> it.host().equals(guest.host()))
               .noneMatch(it -> cluster.hosts().liveness(it.member()) == Liveness.ALIVE);
     }
-    return switch (guest.state()) {
-      case STOPPED, ACTIVE -> false;
-      case RUNNING, PAUSED ->
-          cluster.facts().records().stream()
-              .filter(it -> guest.uuid().equals(Optional.of(it.uuid())))
-              .anyMatch(it -> cluster.hosts().liveness(it.run().member()) != Liveness.ALIVE);
-      default -> true;
-    };
+    if (runsOrIsPaused(guest.state())) {
+      return cluster.facts().records().stream()
+          .filter(it -> guest.uuid().equals(Optional.of(it.uuid())))
+          .anyMatch(it -> cluster.hosts().liveness(it.run().member()) != Liveness.ALIVE);
+    }
+    return guest.state() != Guest.State.STOPPED && guest.state() != Guest.State.ACTIVE;
+  }
+
+  private static boolean runsOrIsPaused(Guest.State state) {
+    return state.runs() || state == Guest.State.PAUSED;
   }
 
   /** Returns the last offers of the hosts that are gone, and have not come back. */
@@ -395,7 +397,7 @@ public final class ClusterOverview {
     // Until the former host id has missed its renewals, the controller takes the guest for running.
     boolean wasReset = isFromFormerHostId(record, cluster);
     boolean seemsToRun =
-        decision.state() == GuestState.RUNNING || decision.state() == GuestState.PAUSED;
+        stateInReport(decision.state()).filter(ClusterOverview::runsOrIsPaused).isPresent();
     String reason =
         wasReset && (seemsToRun || decision.reason() == GuestReason.HOST_UNRESPONSIVE)
             ? "its host " + WAS_RESET
@@ -465,7 +467,7 @@ public final class ClusterOverview {
 
   private static boolean isCovered(List<Guest> guests, ClusterSnapshot cluster) {
     return guests.stream()
-        .filter(guest -> guest.state() == Guest.State.RUNNING && guest.ha() != Guest.Ha.OFF)
+        .filter(guest -> guest.state().runs() && guest.ha() != Guest.Ha.OFF)
         .allMatch(guest -> guest.uuid().filter(cluster.forecast()::hasTarget).isPresent());
   }
 

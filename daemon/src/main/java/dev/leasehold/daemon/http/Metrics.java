@@ -307,10 +307,17 @@ final class Metrics implements LeaseListener {
         .getOrDefault(host.stateText(), host.stateText());
   }
 
+  /** A guest that is being stopped or moved counts as running, so that a drain makes no dip. */
+  private static String stateLabel(Report.Guest.State state) {
+    return state.runs() ? "running" : state.name().toLowerCase(Locale.ROOT);
+  }
+
   private void setGuests(Report report) {
     for (Report.Guest.State state : Report.Guest.State.values()) {
-      long count = report.guests().stream().filter(guest -> guest.state() == state).count();
-      guests.labelValues(state.name().toLowerCase(Locale.ROOT)).set((double) count);
+      String label = stateLabel(state);
+      long count =
+          report.guests().stream().filter(it -> stateLabel(it.state()).equals(label)).count();
+      guests.labelValues(label).set((double) count);
     }
     guestsBlocked.set(
         (double) report.guests().stream().filter(it -> it.ha() == Report.Guest.Ha.BLOCKED).count());

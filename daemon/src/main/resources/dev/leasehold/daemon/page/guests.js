@@ -3,14 +3,14 @@
 
 import { migrate, sendAllHome, sendHome, start, stop, switchHa } from "./actions.js";
 import { byId, draw, el } from "./dom.js";
-import { needsAttention, openHosts } from "./rows.js";
+import { RUNS, needsAttention, openHosts } from "./rows.js";
 import { cockpit, isAdmin } from "./session.js";
 import { Pager, button, clock, gib, name, note, tag } from "./widgets.js";
 
 const DNS_NAME = /^[a-z0-9][a-z0-9.-]*$/i;
-const MOVABLE = ["running", "paused", "stopped"];
+const MOVABLE = [...RUNS, "paused", "stopped"];
 const STARTABLE = ["stopped", "failed", "waiting_for_host"];
-const STOPPABLE = ["running", "paused", "disk_unavailable", "failed", "waiting_for_host"];
+const STOPPABLE = [...RUNS, "paused", "disk_unavailable", "failed", "waiting_for_host"];
 const GROUPS = {
   "All states": () => true,
   "Needs attention": needsAttention,

@@ -9,8 +9,12 @@ const URGENCY = { bad: 0, warn: 1, info: 2, ok: 2, none: 2 };
 const isStopped = row => row.state === "stopped";
 const urgentFirst = (a, b) => a.urgency - b.urgency || isStopped(a) - isStopped(b) || compareNames(a.name, b.name);
 
+/** The states in which a guest runs, as in Guest.State.runs(). */
+export const RUNS = ["running", "stopping", "migrating", "moving_cold"];
+
 const GUEST_TONES = {
-  running: "ok", active: "ok", paused: "warn", failing_over: "warn", waiting_for_host: "warn",
+  ...Object.fromEntries(RUNS.map(state => [state, "ok"])),
+  active: "ok", paused: "warn", failing_over: "warn", waiting_for_host: "warn",
   waiting_for_fencing: "bad", disk_unavailable: "bad", failed: "bad",
 };
 
@@ -21,7 +25,7 @@ const HOST_TONES = {
 
 export const needsAttention = row => row.urgency < URGENCY.ok;
 
-export const hasProcess = guest => ["running", "paused", "disk_unavailable", "active"].includes(guest.state);
+export const hasProcess = guest => [...RUNS, "paused", "disk_unavailable", "active"].includes(guest.state);
 
 /** Returns the rows of the guests, the most urgent first. */
 export function guestRows({ report, problems }) {

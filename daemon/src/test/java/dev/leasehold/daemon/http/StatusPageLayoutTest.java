@@ -148,8 +148,10 @@ class StatusPageLayoutTest {
   void offersStartAndStopByTheStateAndStartsOnAnyHost() throws Exception {
     state.withObject("/report/guests/1").put("state", "stopped");
     state.withObject("/report/guests/4").put("state", "waiting_for_fencing");
+    state.withObject("/report/guests/2").put("state", "moving_cold");
     open();
     assertThat(actionsOf("web-shop-0")).isEqualTo("migrate,stop");
+    assertThat(actionsOf("web-shop-2")).isEqualTo("migrate,stop");
     assertThat(actionsOf("web-shop-4")).isEmpty();
     assertThat(actionsOf("web-shop-7")).isEqualTo("start,stop");
     click("[data-guest=web-shop-7] [data-action=start]");

@@ -87,7 +87,7 @@ final class ClusterSummary {
   }
 
   private static boolean runs(Guest guest) {
-    return guest.state() == Guest.State.RUNNING || guest.state() == Guest.State.ACTIVE;
+    return guest.state().runs() || guest.state() == Guest.State.ACTIVE;
   }
 
   private boolean mayLackGuests() {

@@ -175,8 +175,7 @@ public final class HostStatus {
   }
 
   private static boolean isRunningOn(Report.Guest guest, SeenHost host) {
-    return guest.state() == Report.Guest.State.RUNNING
-        && HostNames.mayBeOf(host.signed(), guest.host());
+    return guest.state().runs() && HostNames.mayBeOf(host.signed(), guest.host());
   }
 
   private List<Problem> problemsInStore() {
@@ -315,7 +314,7 @@ public final class HostStatus {
   }
 
   private static boolean isRunningHealthy(Report.Guest guest) {
-    return guest.state() == Report.Guest.State.RUNNING
+    return guest.state().runs()
         && guest.isProtected()
         && guest.ha() != Report.Guest.Ha.BLOCKED
         && !guest.isAway()

@@ -78,8 +78,8 @@ public record RecordedGuests(Optional<Report> report) {
    * @param hosts gives all hosts of the lease store; it is not called while all guests are well
    */
   public List<Problem> ofGoneHosts(Supplier<List<SeenHost>> hosts) {
-    Set<State> well = Set.of(State.RUNNING, State.PAUSED, State.DISK_UNAVAILABLE, State.STOPPED);
-    if (guests().allMatch(guest -> well.contains(guest.state()))) {
+    Set<State> well = Set.of(State.PAUSED, State.DISK_UNAVAILABLE, State.STOPPED);
+    if (guests().allMatch(guest -> guest.state().runs() || well.contains(guest.state()))) {
       return List.of();
     }
     List<SeenHost> all = hosts.get();

@@ -54,10 +54,37 @@ class HeadlineTest {
     assertThat(headline(State.RUNNING, Ha.OFF).line()).endsWith("may fail, but 1 guest has no HA");
     assertThat(headline(State.STOPPED, Ha.ON).line()).startsWith("The only started guest runs");
     for (State state :
-        EnumSet.complementOf(EnumSet.of(State.RUNNING, State.STOPPED, State.ACTIVE))) {
+        EnumSet.complementOf(
+            EnumSet.of(
+                State.RUNNING,
+                State.STOPPING,
+                State.MIGRATING,
+                State.MOVING_COLD,
+                State.STOPPED,
+                State.ACTIVE))) {
       assertThat(headline(state, Ha.ON).level()).as("%s", state).isNotEqualTo(Level.OK);
       assertThat(headline(state, Ha.OFF).level()).as("%s", state).isNotEqualTo(Level.OK);
     }
+  }
+
+  @Test
+  void aGuestThatIsBeingStoppedOrMovedCountsAsRunning() {
+    for (State state : List.of(State.STOPPING, State.MIGRATING, State.MOVING_COLD)) {
+      assertThat(headline(state, Ha.ON)).isEqualTo(headline(State.RUNNING, Ha.ON));
+      assertThat(guest("web", state, "kvm2", Ha.ON).hasProcess()).isTrue();
+    }
+  }
+
+  @Test
+  void aGuestThatIgnoresItsShutdownIsAWarning() {
+    Problem overdue =
+        ProblemKind.GUEST_NOT_SHUT_DOWN
+            .ofGuest("web")
+            .with(Field.HOST, "kvm2")
+            .because("it still runs");
+    Headline headline = headline(State.STOPPING, Ha.ON, overdue);
+    assertThat(headline.level()).isEqualTo(Level.WARNING);
+    assertThat(headline.line()).contains("web on host kvm2 has not shut down");
   }
 
   @Test
