@@ -13,6 +13,7 @@ import dev.leasehold.ha.record.Request;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -44,21 +45,29 @@ public final class StartCommand extends Subcommand {
   }
 
   private int start(Requester host) throws IOException, Failure {
-    if (host.processCalled(guest).isPresent()) {
-      return runsAlready(host, host.machine().name());
+    Optional<UUID> process = host.processCalled(guest);
+    if (process.isPresent()) {
+      return startActive(host, process.get(), host.machine().name());
     }
     GuestRecord record = host.requireRecord(guest);
     if (host.runs(record)) {
-      return runsAlready(host, record.run().host());
+      return startActive(host, record.uuid(), record.run().host());
     }
     String chosen = target.isPresent() ? target.get() : choose(record, host.facts());
-    return host.ask(
-        host.daemonOf(chosen), Request.Kind.START, record.uuid(), Optional.empty(), Set.of());
+    return startOn(host, record.uuid(), chosen);
   }
 
-  private int runsAlready(Requester host, String where) {
-    host.printLine("guest %s is active on %s already".formatted(guest, where));
-    return host.exitCode(target.map(where::equalsIgnoreCase).orElse(true));
+  /** Leaves the answer to the host of an active guest, because a stop may be pending there. */
+  private int startActive(Requester host, UUID uuid, String where) throws IOException, Failure {
+    if (target.isPresent() && !target.get().equalsIgnoreCase(where)) {
+      host.printLine("guest %s is active on %s already".formatted(guest, where));
+      return host.exitCode(false);
+    }
+    return startOn(host, uuid, where);
+  }
+
+  private static int startOn(Requester host, UUID uuid, String where) throws IOException, Failure {
+    return host.ask(host.daemonOf(where), Request.Kind.START, uuid, Optional.empty(), Set.of());
   }
 
   private static String choose(GuestRecord record, FailoverFacts facts) throws Failure {

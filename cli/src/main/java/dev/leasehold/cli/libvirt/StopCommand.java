@@ -4,6 +4,7 @@ package dev.leasehold.cli.libvirt;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
+import dev.leasehold.console.args.UsageException;
 import dev.leasehold.ha.record.Request;
 import java.util.Set;
 import picocli.CommandLine.Command;
@@ -29,13 +30,26 @@ public final class StopCommand extends Subcommand {
   @Option(names = "--force", description = "Destroy the guest, as a power cut would.")
   boolean force;
 
+  @Option(
+      names = "--cancel",
+      description = "Withdraw the stop of a guest that has not shut down yet.")
+  boolean cancels;
+
   @Parameters(index = "0", paramLabel = "GUEST")
   String guest = "";
 
   @Override
   public int run(Terminal terminal) throws Failure {
+    Request.Kind kind = kind();
     Set<Request.Flag> flags = force ? Set.of(Request.Flag.FORCE) : Set.of();
-    return Requester.run(
-        "leasehold stop", terminal, host -> host.askItsHost(guest, Request.Kind.STOP, flags));
+    return Requester.run("leasehold stop", terminal, host -> host.askItsHost(guest, kind, flags));
+  }
+
+  /** Returns the request that the options ask for. */
+  Request.Kind kind() throws UsageException {
+    if (cancels && force) {
+      throw new UsageException("--cancel and --force exclude each other");
+    }
+    return cancels ? Request.Kind.CANCEL : Request.Kind.STOP;
   }
 }
