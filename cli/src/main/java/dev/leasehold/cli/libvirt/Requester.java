@@ -16,11 +16,13 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.ha.host.GuestFiles;
+import dev.leasehold.ha.host.LibvirtGuestList;
 import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.Homes;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.PublishedGuests.Listed;
 import dev.leasehold.ha.record.Reply;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
@@ -367,6 +369,19 @@ final class Requester {
         .filter(it -> it.name().equals(guest) || it.uuid().toString().equals(guest))
         .map(GuestFiles::uuid)
         .findFirst();
+  }
+
+  /**
+   * Finds a guest without leases in this host's libvirt or in the offers; see {@link
+   * LocalGuest#find}.
+   */
+  Optional<LocalGuest> localGuest(String guest, Optional<String> host) throws IOException, Failure {
+    LibvirtGuestList libvirt =
+        new LibvirtGuestList(
+            ConfigFiles.LIBVIRT.resolve("qemu"), ConfigFiles.RUNNING_GUESTS, config.localDisks());
+    List<Listed> own = libvirt.read(HostPorts.clock().wallTime());
+    return LocalGuest.find(
+        guest, host, LocalGuest.byHost(store.offers(), machine.name(), own), store.records());
   }
 
   /** Reads the record of a guest that does not run on this host, and fails if it has none. */

@@ -25,7 +25,8 @@ import picocli.CommandLine.Parameters;
         """
         Starts a guest that provably runs nowhere, with the checks of a failover, even
         if it has no HA or its host is down. Without HOST, it starts on its last host,
-        or else where a failover would put it. Needs root and a cluster.
+        or else where a failover would put it. A guest with local disks starts only on
+        the host that defines it. Needs root and a cluster.
         """,
     footer =
         """
@@ -45,6 +46,10 @@ public final class StartCommand extends Subcommand {
   }
 
   private int start(Requester host) throws IOException, Failure {
+    Optional<LocalGuest> local = host.localGuest(guest, target);
+    if (local.isPresent()) {
+      return startOn(host, local.get().uuid(), local.get().host());
+    }
     Optional<UUID> process = host.processCalled(guest);
     if (process.isPresent()) {
       return startActive(host, process.get(), host.machine().name());

@@ -1,17 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.ha.record.Request;
+import java.io.IOException;
+import java.util.Optional;
 import java.util.Set;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code leasehold stop GUEST}: shuts a guest down, wherever it runs. */
+/** {@code leasehold stop GUEST [HOST]}: shuts a guest down, wherever it runs. */
 @Command(
     name = "stop",
     header = "shut a guest down, wherever it runs",
@@ -20,6 +24,8 @@ import picocli.CommandLine.Parameters;
         Asks the guest to shut down, and waits up to five minutes for that. No host
         restarts it afterwards. For a guest that is lost and provably runs nowhere,
         this cancels the failover. Needs root.
+
+        HOST is only for a guest with local disks whose name several hosts have.
         """,
     footer =
         """
@@ -38,11 +44,29 @@ public final class StopCommand extends Subcommand {
   @Parameters(index = "0", paramLabel = "GUEST")
   String guest = "";
 
+  @Parameters(index = "1", arity = "0..1", paramLabel = "HOST")
+  Optional<String> itsHost = Optional.empty();
+
   @Override
   public int run(Terminal terminal) throws Failure {
     Request.Kind kind = kind();
+    return Requester.run("leasehold stop", terminal, host -> ask(host, kind));
+  }
+
+  private int ask(Requester host, Request.Kind kind) throws IOException, Failure {
     Set<Request.Flag> flags = force ? Set.of(Request.Flag.FORCE) : Set.of();
-    return Requester.run("leasehold stop", terminal, host -> host.askItsHost(guest, kind, flags));
+    Optional<LocalGuest> local = host.localGuest(guest, itsHost);
+    if (local.isPresent()) {
+      return host.ask(
+          host.daemonOf(local.get().host()), kind, local.get().uuid(), Optional.empty(), flags);
+    }
+    if (itsHost.isPresent()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "host %s has no local guest %s\nFor a guest on shared storage, leave the host out."
+              .formatted(Printable.line(itsHost.get()), Printable.line(guest)));
+    }
+    return host.askItsHost(guest, kind, flags);
   }
 
   /** Returns the request that the options ask for. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // All that the page can change. Each action is one "leasehold" command, which makes every check
 // itself. The guests and hosts here are sealed records, and a command names a guest by its UUID.
+// A local guest has no record, and is named by its name and its host, from that host's sealed offer.
 
 import { openDialog } from "./dialog.js";
 import { el } from "./dom.js";
@@ -9,6 +10,7 @@ import { button, gib } from "./widgets.js";
 const paragraph = text => el("p", {}, text);
 const field = (label, input) => el("label", { class: "field" }, label, input);
 const option = (value, ...label) => el("option", { value }, label);
+const operandsOf = guest => guest.uuid ? [guest.uuid] : [guest.name, guest.host];
 
 /** Returns an option for each host, the one with the most free memory first. */
 function hostOptions(hosts) {
@@ -45,11 +47,19 @@ export function start(guest, hosts) {
   });
 }
 
+export const startLocal = guest => openDialog({
+  title: `Start ${guest.name}`,
+  label: "Start",
+  body: paragraph(`The guest starts on ${guest.host}, which has its disks.`),
+  command: () => ({ verb: "start", operands: operandsOf(guest) }),
+  progress: {},
+});
+
 export const stop = guest => openDialog({
   title: `Stop ${guest.name}`,
   label: "Stop",
   body: paragraph("The guest is asked to shut down if it runs, and no host restarts it afterwards."),
-  command: () => ({ verb: "stop", operands: [guest.uuid] }),
+  command: () => ({ verb: "stop", operands: operandsOf(guest) }),
   progress: { offer: () => button("destroy", "Destroy", () => destroy(guest), { class: "danger" }) },
 });
 
@@ -57,7 +67,7 @@ const destroy = guest => openDialog({
   title: `Destroy ${guest.name}`,
   label: "Destroy",
   body: paragraph("The guest ends at once, as in a power cut, and loses what it has not written. Its disks stay."),
-  command: () => ({ verb: "stop", options: ["--force"], operands: [guest.uuid] }),
+  command: () => ({ verb: "stop", options: ["--force"], operands: operandsOf(guest) }),
   progress: {},
   isDangerous: true,
 });

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Shows the table of guests, with its filters.
 
-import { migrate, sendAllHome, sendHome, start, stop, switchHa } from "./actions.js";
+import { migrate, sendAllHome, sendHome, start, startLocal, stop, switchHa } from "./actions.js";
 import { byId, draw, el } from "./dom.js";
-import { RUNS, needsAttention, openHosts } from "./rows.js";
+import { RUNS, hasProcess, needsAttention, openHosts } from "./rows.js";
 import { cockpit, isAdmin } from "./session.js";
 import { Pager, button, clock, gib, name, note, tag } from "./widgets.js";
 
@@ -71,10 +71,16 @@ const haSetting = guest => [
 ];
 
 /** @param open the sealed records of the hosts that take guests */
-function actions({ sealed: guest, state, isAway }, open) {
-  if (!guest || guest.local_disk) return undefined;
+function actions(row, open) {
+  const { sealed: guest, state, isAway } = row;
+  const action = (id, label, onclick) => button(id, label, onclick, { "aria-label": `${label} ${row.name}` });
+  if (row.local_disk) {
+    return el("div", { class: "actions" },
+      STARTABLE.includes(state) && action("start", "Start", () => startLocal(row)),
+      hasProcess(row) && action("stop", "Stop", () => stop(row)));
+  }
+  if (!guest) return undefined;
   const targets = MOVABLE.includes(state) ? open.filter(host => host.name !== guest.host) : [];
-  const action = (id, label, onclick) => button(id, label, onclick, { "aria-label": `${label} ${guest.name}` });
   return el("div", { class: "actions" },
     isAway && targets.some(host => host.name === guest.home) && action("home", "Send home", () => sendHome(guest)),
     targets.length && action("migrate", "Migrate", () => migrate(guest, targets)),

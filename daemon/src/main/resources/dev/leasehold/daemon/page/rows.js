@@ -3,6 +3,7 @@
 //
 // Whoever can write to the share chooses the names in leases. Only the member "sealed" of a row
 // comes from a record that is sealed with the cluster key, so links and commands use only that.
+// The exception is a row with "local_disk", all of which comes from the sealed offer of its host.
 
 const compareNames = new Intl.Collator("en", { numeric: true }).compare;
 const URGENCY = { bad: 0, warn: 1, info: 2, ok: 2, none: 2 };

@@ -168,6 +168,23 @@ class StatusPageLayoutTest {
   }
 
   @Test
+  void startsAndStopsALocalGuestByItsNameAndItsHost() throws Exception {
+    state.withObject("/report/guests/0").putNull("uuid").put("local_disk", "/var/a.img");
+    state.withObject("/report/guests/7").putNull("uuid").put("local_disk", "/var/b.img");
+    open();
+    assertThat(actionsOf("web-shop-0")).isEqualTo("stop");
+    assertThat(actionsOf("web-shop-7")).isEqualTo("start");
+    click("[data-guest=web-shop-7] [data-action=start]");
+    confirm();
+    assertThat(browser.value(LAST_COMMAND))
+        .isEqualTo("leasehold|start|--|web-shop-7|" + HOSTS.get(1));
+    click("[data-guest=web-shop-0] [data-action=stop]");
+    confirm();
+    assertThat(browser.value(LAST_COMMAND))
+        .isEqualTo("leasehold|stop|--|web-shop-0|" + HOSTS.get(0));
+  }
+
+  @Test
   void destroysOnlyAfterAStopAndASecondConfirmation() throws Exception {
     open();
     click("[data-guest=web-shop-2] [data-action=stop]");
