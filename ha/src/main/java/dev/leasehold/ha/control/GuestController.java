@@ -505,7 +505,7 @@ final class GuestController {
     boolean isRescue = note().isRescue(open.orElseThrow().run());
     GuestNote.Cause cause =
         switch (answer.get()) {
-          case INTENDED -> GuestNote.Cause.ON_PURPOSE;
+          case INTENDED, DESTROYED -> GuestNote.Cause.ON_PURPOSE;
           case START_FAILED -> isRescue ? GuestNote.Cause.CRASHED : GuestNote.Cause.ON_PURPOSE;
           case MIGRATED -> GuestNote.Cause.MIGRATED;
           case CRASHED -> GuestNote.Cause.CRASHED;

@@ -56,6 +56,15 @@ public interface GuestStarts {
     void run(BooleanSupplier isRecording) throws LibvirtException;
 
     /**
+     * Whether a person's {@code virsh destroy} has ended the start, after {@link #run} has thrown.
+     * The answer is true only on positive evidence. A destroy that comes before QEMU handles
+     * signals leaves none, and counts as a failed start (docs/spec/libvirt-api.md).
+     */
+    default boolean wasDestroyed() {
+      return false;
+    }
+
+    /**
      * Kills the process of a start that libvirt has not answered, because its leases would keep
      * every other host from starting the guest.
      *

@@ -15,6 +15,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.client.Availability;
+import dev.leasehold.libvirt.client.GuestLog;
 import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
@@ -292,10 +293,11 @@ public record GuestStarter(
       define(record, plan, edited.isPresent());
       here.listSnapshots(kept).ifPresent(log::warn);
     }
-    return new Prepared(this, record, launch);
+    return new Prepared(this, record, launch, GuestLog.watchForDestroy(record.guest().name()));
   }
 
-  private record Prepared(GuestStarter starter, GuestRecord record, Launch launch)
+  private record Prepared(
+      GuestStarter starter, GuestRecord record, Launch launch, BooleanSupplier logShowsDestroy)
       implements Restart {
     @Override
     public List<String> leftOut() {
@@ -312,6 +314,11 @@ public record GuestStarter(
                       || starter.holdersOf(record).anyMatch(HolderSnapshot::commandActive),
               () -> starter.usedTicks(record));
       launch.call().run(() -> starter.isCancelled.getAsBoolean() || deadline.pollForHang());
+    }
+
+    @Override
+    public boolean wasDestroyed() {
+      return logShowsDestroy.getAsBoolean();
     }
 
     @Override

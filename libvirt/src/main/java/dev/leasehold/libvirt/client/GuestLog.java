@@ -10,6 +10,7 @@ import java.time.format.DateTimeParseException;
 import java.util.Comparator;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -56,13 +57,43 @@ public record GuestLog(Optional<DomainState> reason, Optional<Sender> signal) {
    * @param hasSuccessor whether the guest has a new process, whose lines are to be skipped
    */
   public static GuestLog of(String guest, boolean hasSuccessor) {
-    Path run = LibvirtDaemon.pidDirectory();
-    Optional<PidFile> daemon =
-        LibvirtDaemon.NAMES.stream()
-            .flatMap(name -> pidFile(run, name + ".pid").stream())
-            .max(Comparator.comparing(PidFile::written));
-    String text = LibvirtFiles.tail(ConfigFiles.GUEST_LOGS, guest + ".log").orElse("");
+    Optional<PidFile> daemon = daemonPidFile();
+    String text = read(guest);
     return parse(hasSuccessor ? upToLastEnd(text) : text, daemon);
+  }
+
+  /**
+   * Remembers where a guest's log stands before a start, and returns a test of whether a command of
+   * libvirt has ended a process that was launched since. A start that fails before libvirt launches
+   * a process logs no beginning, and would otherwise be judged by the lines of the process before.
+   */
+  public static BooleanSupplier watchForDestroy(String guest) {
+    String earlier = lastStartLine(read(guest));
+    return () -> showsDestroyAfter(earlier, read(guest), daemonPidFile());
+  }
+
+  /** Whether a log's last process was destroyed, and is not the one with the given first line. */
+  static boolean showsDestroyAfter(String earlierStart, String text, Optional<PidFile> daemon) {
+    String start = lastStartLine(text);
+    return !start.isEmpty()
+        && !start.equals(earlierStart)
+        && parse(text, daemon).ending().equals(Optional.of(Ending.DESTROYED));
+  }
+
+  /** Returns the line that begins the last process, with its time; empty if there is none. */
+  static String lastStartLine(String text) {
+    return text.lines().filter(line -> line.contains(START)).reduce("", (_, later) -> later);
+  }
+
+  private static String read(String guest) {
+    return LibvirtFiles.tail(ConfigFiles.GUEST_LOGS, guest + ".log").orElse("");
+  }
+
+  private static Optional<PidFile> daemonPidFile() {
+    Path run = LibvirtDaemon.pidDirectory();
+    return LibvirtDaemon.NAMES.stream()
+        .flatMap(name -> pidFile(run, name + ".pid").stream())
+        .max(Comparator.comparing(PidFile::written));
   }
 
   /** Cuts off what follows the last reason that libvirt has logged. */
@@ -131,9 +162,12 @@ public record GuestLog(Optional<DomainState> reason, Optional<Sender> signal) {
                   case UNKNOWN -> Ending.UNKNOWN;
                 });
     return switch (reason.orElse(DomainState.UNKNOWN)) {
-      case ENDED_BY_COMMAND -> Optional.of(Ending.INTENDED);
+      case ENDED_BY_COMMAND -> Optional.of(Ending.DESTROYED);
       case MIGRATED -> Optional.of(Ending.MIGRATED);
-      case START_FAILED -> Optional.of(Ending.START_FAILED);
+      // libvirt logs a destroy during a start as a failed start. Only its signal comes earlier.
+      case START_FAILED ->
+          Optional.of(
+              signal.equals(Optional.of(Sender.LIBVIRT)) ? Ending.DESTROYED : Ending.START_FAILED);
       case CRASHED -> bySignal.or(() -> Optional.of(Ending.CRASHED));
       // After a power-off, QEMU may exit without a line for libvirt's signal.
       case SHUT_DOWN -> bySignal.or(() -> Optional.of(Ending.INTENDED));

@@ -54,15 +54,24 @@ public final class GuestWatch implements Libvirt.Listener {
 
   /** Why a process has ended. */
   public enum Ending {
-    /** The guest has powered off, or a command of libvirt has ended it. */
+    /**
+     * The guest has powered itself off, perhaps because {@code virsh shutdown} has asked it to.
+     * This is also the answer if the evidence does not tell a power-off from {@link #DESTROYED}.
+     */
     INTENDED,
+
+    /**
+     * A command of libvirt has ended the process: destroy, save, managedsave, or a revert to a
+     * snapshot. That includes a destroy during a start, if QEMU has logged libvirt's signal.
+     */
+    DESTROYED,
 
     /** The process was the source of a migration that libvirt has completed. */
     MIGRATED,
 
     /**
      * The last start or incoming migration of the guest has failed. That may have been the start of
-     * a later process.
+     * a later process. A destroy that comes before QEMU handles signals looks the same.
      */
     START_FAILED,
 
@@ -107,7 +116,8 @@ public final class GuestWatch implements Libvirt.Listener {
   private enum ProcessHistory {
     INCOMING,
     SIGNALLED,
-    ENDED_AS_INTENDED,
+    POWERED_OFF,
+    DESTROYED,
     MIGRATED,
     CRASHED,
 
@@ -199,11 +209,14 @@ public final class GuestWatch implements Libvirt.Listener {
       case ARRIVING -> Optional.of(ProcessHistory.INCOMING);
       case RESUMED -> before.filter(ProcessHistory.INCOMING::equals);
       case SUSPENDED, HALTED -> before;
-      case SHUTDOWN_BY_GUEST, STOPPED_BY_COMMAND -> Optional.of(ProcessHistory.ENDED_AS_INTENDED);
+      case SHUTDOWN_BY_GUEST -> Optional.of(ProcessHistory.POWERED_OFF);
+      case STOPPED_BY_COMMAND -> Optional.of(ProcessHistory.DESTROYED);
       case STOPPED_BY_MIGRATION -> Optional.of(ProcessHistory.MIGRATED);
       // libvirt itself signals the QEMU of a guest that has powered off.
       case SHUTDOWN_BY_HOST ->
-          last == ProcessHistory.ENDED_AS_INTENDED ? before : Optional.of(ProcessHistory.SIGNALLED);
+          last == ProcessHistory.POWERED_OFF || last == ProcessHistory.DESTROYED
+              ? before
+              : Optional.of(ProcessHistory.SIGNALLED);
       case STOPPED_AFTER_SHUTDOWN ->
           last == ProcessHistory.SIGNALLED ? Optional.of(ProcessHistory.CRASHED) : before;
       case STOPPED_BY_FAILURE ->
@@ -252,8 +265,10 @@ public final class GuestWatch implements Libvirt.Listener {
     forgetOldest(inquiries.keySet());
     ProcessHistory history = histories.get(process.name());
     Optional<Ending> ending;
-    if (history == ProcessHistory.ENDED_AS_INTENDED) {
+    if (history == ProcessHistory.POWERED_OFF) {
       ending = Optional.of(Ending.INTENDED);
+    } else if (history == ProcessHistory.DESTROYED) {
+      ending = Optional.of(Ending.DESTROYED);
     } else if (history == ProcessHistory.MIGRATED) {
       ending = Optional.of(Ending.MIGRATED);
     } else if (isCleanedUp) {
@@ -283,10 +298,11 @@ public final class GuestWatch implements Libvirt.Listener {
     boolean hasCrashEvents = wasIncoming || history.equals(Optional.of(ProcessHistory.CRASHED));
     Optional<Ending> byEvents = Optional.of(Ending.CRASHED).filter(_ -> hasCrashEvents);
     // Without libvirt's state, a crash in the log may be a forgery that hides a person's command.
+    boolean isFailedArrival =
+        wasIncoming && log.reason().equals(Optional.of(DomainState.START_FAILED));
     Optional<Ending> withoutState =
         log.ending()
-            .filter(it -> it != Ending.CRASHED && it != Ending.UNKNOWN)
-            .filter(it -> it != Ending.START_FAILED || !wasIncoming)
+            .filter(it -> it != Ending.CRASHED && it != Ending.UNKNOWN && !isFailedArrival)
             .or(() -> byEvents);
 
     // libvirt may still be cleaning up, or somebody may have started the guest again.
@@ -308,9 +324,11 @@ public final class GuestWatch implements Libvirt.Listener {
         log.ending().filter(it -> log.reason().equals(state) && it != Ending.UNKNOWN);
     Optional<Ending> ending =
         switch (state.get()) {
-          case ENDED_BY_COMMAND -> Optional.of(Ending.INTENDED);
+          case ENDED_BY_COMMAND -> Optional.of(Ending.DESTROYED);
           case MIGRATED -> Optional.of(Ending.MIGRATED);
-          case START_FAILED -> Optional.of(wasIncoming ? Ending.CRASHED : Ending.START_FAILED);
+          // A destroy during a start leaves this state too, and only the log shows it.
+          case START_FAILED ->
+              Optional.of(wasIncoming ? Ending.CRASHED : byLog.orElse(Ending.START_FAILED));
           // A libvirt that has died during a destroy leaves this state too, but no event.
           case CRASHED -> byEvents.or(() -> byLog);
           // The events of a signal without its line are the monitor's "quit", or a signal to a

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.libvirt.client.GuestWatch.Ending;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
@@ -14,6 +15,14 @@ class GuestLogTest {
       "2027-01-03 04:00:56.472+0000: starting up libvirt version: 9.0.0, package: 9.0.0-4\n";
   private static final String BY_LIBVIRT = signal(" from pid 90 (/usr/sbin/libvirtd)");
   private static final String BY_SHELL = signal(" from pid 116 (bash)");
+
+  private static final String NEXT_START = START.replace("04:00:56.472", "04:00:57.001");
+  private static final String DESTROYED_START =
+      """
+      2027-01-05T16:51:48.065203Z qemu-system-x86_64: terminating on signal 15 from pid 714 \
+      (/usr/sbin/libvirtd)
+      2027-01-05 16:51:48.266+0000: shutting down, reason=failed
+      """;
 
   private Optional<GuestLog.PidFile> daemon = daemonSince("04:00:00");
 
@@ -36,9 +45,9 @@ class GuestLogTest {
 
   @Test
   void libvirtsReasonNamesACommand() {
-    assertThat(endingOf(START + BY_SHELL + reason("destroyed"))).contains(Ending.INTENDED);
-    assertThat(endingOf(START + reason("saved") + BY_LIBVIRT)).contains(Ending.INTENDED);
-    assertThat(endingOf(START + reason("from snapshot"))).contains(Ending.INTENDED);
+    assertThat(endingOf(START + BY_SHELL + reason("destroyed"))).contains(Ending.DESTROYED);
+    assertThat(endingOf(START + reason("saved") + BY_LIBVIRT)).contains(Ending.DESTROYED);
+    assertThat(endingOf(START + reason("from snapshot"))).contains(Ending.DESTROYED);
     assertThat(endingOf(START + reason("migrated") + BY_LIBVIRT)).contains(Ending.MIGRATED);
     assertThat(endingOf(START + reason("failed") + BY_LIBVIRT)).contains(Ending.START_FAILED);
   }
@@ -76,15 +85,51 @@ class GuestLogTest {
   }
 
   @Test
+  void libvirtsSignalBeforeTheFailureOfAStartIsADestroy() {
+    assertThat(showsDestroy("", START + DESTROYED_START)).isTrue();
+    assertThat(showsDestroy(START + reason("crashed"), NEXT_START + DESTROYED_START)).isTrue();
+  }
+
+  @Test
+  void aStartThatFailsByItselfIsNoDestroy() {
+    String refusal =
+        "libvirt: Lock Space error : resource busy: disk /mnt/share/images/db.img is in use\n";
+    String qemuError =
+        "qemu-system-x86_64: -device nosuch: 'nosuch' is not a valid device model name\n";
+    assertThat(
+            List.of(
+                reason("failed"), // SIGKILL, a crash, or any SIGTERM before QEMU handles signals
+                refusal + reason("failed"),
+                qemuError + reason("failed"),
+                BY_SHELL + reason("failed"),
+                signal(" from pid 141 (<unknown process>)") + reason("failed"),
+                reason("failed") + BY_LIBVIRT, // libvirt cleans up after a hook has failed
+                reason("daemon") + BY_LIBVIRT, // libvirtd was killed during the start
+                ""))
+        .noneMatch(lines -> showsDestroy("", START + lines));
+  }
+
+  @Test
+  void aStartThatLaunchesNoProcessIsNotJudgedByAnEarlierDestroy() {
+    assertThat(showsDestroy(START + DESTROYED_START, reason("failed"))).isFalse();
+    assertThat(showsDestroy(START + BY_LIBVIRT + reason("destroyed"), reason("failed"))).isFalse();
+    assertThat(GuestLog.showsDestroyAfter(START.strip(), DESTROYED_START, daemon)).isFalse();
+  }
+
+  private boolean showsDestroy(String before, String added) {
+    return GuestLog.showsDestroyAfter(GuestLog.lastStartLine(before), before + added, daemon);
+  }
+
+  @Test
   void theLinesOfASuccessorCanBeSkipped() {
     String log = START + reason("crashed") + START + reason("from snapshot") + BY_LIBVIRT + START;
-    assertThat(endingOf(GuestLog.upToLastEnd(log))).contains(Ending.INTENDED);
+    assertThat(endingOf(GuestLog.upToLastEnd(log))).contains(Ending.DESTROYED);
   }
 
   @Test
   void onlyTheLinesOfTheLastProcessCount() {
     assertThat(endingOf("")).isEmpty();
     assertThat(endingOf(START + BY_LIBVIRT + reason("destroyed") + START)).isEmpty();
-    assertThat(endingOf("the rest of a rotated line" + reason("saved"))).contains(Ending.INTENDED);
+    assertThat(endingOf("the rest of a rotated line" + reason("saved"))).contains(Ending.DESTROYED);
   }
 }

@@ -56,11 +56,21 @@ class GuestWatchTest {
 
   @Test
   void neitherADestroyNorAShutdownNorAMigrationIsACrash() {
-    assertThat(after(libvirt::destroy)).contains(Ending.INTENDED);
+    assertThat(after(libvirt::destroy)).contains(Ending.DESTROYED);
     host.boot();
     assertThat(after(libvirt::powerOff)).contains(Ending.INTENDED);
     host.boot();
     assertThat(after(libvirt::migrateAway)).contains(Ending.MIGRATED);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true, DESTROYED", "false, START_FAILED"})
+  void aDestroyDuringAStartIsKnownIfQemuHasLoggedTheSignal(boolean isLogged, Ending ending) {
+    assertThat(after(() -> libvirt.destroyDuringStart(isLogged))).contains(ending);
+
+    libvirt.undefine();
+    host.boot();
+    assertThat(after(() -> libvirt.destroyDuringStart(isLogged))).contains(ending);
   }
 
   @Test
@@ -102,7 +112,7 @@ class GuestWatchTest {
   void aForgedLogTurnsNoDestroyIntoACrash() {
     GuestLog crash = new GuestLog(Optional.of(DomainState.CRASHED), Optional.empty());
     host.whileTheDaemonIsDown(libvirt::destroy);
-    assertThat(after(() -> libvirt.write(crash))).contains(Ending.INTENDED);
+    assertThat(after(() -> libvirt.write(crash))).contains(Ending.DESTROYED);
 
     host.boot();
     host.whileTheDaemonIsDown(libvirt::destroy);
@@ -112,7 +122,7 @@ class GuestWatchTest {
 
   @Test
   void theLoggedEndOfAnEarlierProcessExplainsNoCrash() {
-    assertThat(after(libvirt::destroy)).contains(Ending.INTENDED);
+    assertThat(after(libvirt::destroy)).contains(Ending.DESTROYED);
     libvirt.fillLog();
     host.boot();
     assertThat(after(libvirt::sigterm)).contains(Ending.CRASHED);
@@ -132,7 +142,7 @@ class GuestWatchTest {
     libvirt.forge(LifecycleEvent.STOPPED_BY_FAILURE);
     libvirt.destroy();
     libvirt.forge(LifecycleEvent.STOPPED_BY_FAILURE);
-    assertThat(after(() -> {})).contains(Ending.INTENDED);
+    assertThat(after(() -> {})).contains(Ending.DESTROYED);
   }
 
   @ParameterizedTest
@@ -249,7 +259,7 @@ class GuestWatchTest {
     assertThat(host.halt()).isEqualTo(cause.halt());
     assertThat(libvirt.resumes()).isZero();
 
-    assertThat(after(libvirt::destroy)).contains(Ending.INTENDED);
+    assertThat(after(libvirt::destroy)).contains(Ending.DESTROYED);
     assertThat(host.halt()).isEmpty();
   }
 
@@ -283,7 +293,7 @@ class GuestWatchTest {
     }
     assertThat(seen)
         .containsExactlyInAnyOrder(
-            Ending.INTENDED, Ending.MIGRATED, Ending.CRASHED, Ending.UNKNOWN);
+            Ending.INTENDED, Ending.DESTROYED, Ending.MIGRATED, Ending.CRASHED, Ending.UNKNOWN);
   }
 
   private static Ending playOneRun(WatchedHost host, Dice dice, String what) {
@@ -294,12 +304,13 @@ class GuestWatchTest {
     host.boot();
     boolean isDisturbed = disturb(host, dice);
     boolean isCrash = dice.chance(0.5);
-    List<Runnable> intended =
-        libvirt.isUnavailable()
-            ? List.of(libvirt::powerOff)
-            : List.of(libvirt::powerOff, libvirt::destroy);
-    Runnable end = dice.pick(isCrash ? List.of(libvirt::sigterm, libvirt::sigkill) : intended);
+    List<Runnable> crashes = List.of(libvirt::sigterm, libvirt::sigkill);
+    Runnable end = isCrash ? dice.pick(crashes) : libvirt::powerOff;
     Ending truth = isCrash ? Ending.CRASHED : Ending.INTENDED;
+    if (!isCrash && !libvirt.isUnavailable() && dice.chance(0.5)) {
+      end = libvirt::destroy;
+      truth = Ending.DESTROYED;
+    }
     if (!libvirt.isUnavailable() && dice.chance(0.2)) {
       end = libvirt::migrateAway;
       truth = Ending.MIGRATED;

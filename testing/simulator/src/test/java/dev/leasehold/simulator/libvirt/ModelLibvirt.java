@@ -126,6 +126,15 @@ final class ModelLibvirt implements Libvirt {
         LifecycleEvent.STOPPED_BY_COMMAND);
   }
 
+  /** A destroy ends a start. QEMU logs the signal only once it has installed its handler. */
+  void destroyDuringStart(boolean handlesSignals) {
+    if (handlesSignals) {
+      logSignal(Sender.LIBVIRT);
+      send(LifecycleEvent.SHUTDOWN_BY_HOST);
+    }
+    end(DomainState.START_FAILED);
+  }
+
   void migrateAway() {
     end(DomainState.MIGRATED, LifecycleEvent.SHUTDOWN_BY_HOST, LifecycleEvent.STOPPED_BY_MIGRATION);
   }

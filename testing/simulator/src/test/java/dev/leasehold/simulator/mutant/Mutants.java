@@ -180,8 +180,8 @@ final class Mutants {
             .patch(
                 "ha",
                 "control.GuestController",
-                "case INTENDED -> GuestNote.Cause.ON_PURPOSE;",
-                "case INTENDED -> GuestNote.Cause.CRASHED;")
+                "case INTENDED, DESTROYED -> GuestNote.Cause.ON_PURPOSE;",
+                "case INTENDED, DESTROYED -> GuestNote.Cause.CRASHED;")
             .from(26)
             .causing("was-stopped"),
         Mutant.of("guests: a guest waits for ever for the reboot of its host")
