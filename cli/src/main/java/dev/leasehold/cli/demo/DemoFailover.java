@@ -44,7 +44,7 @@ final class DemoFailover implements Ports.DaemonPort {
    * @param state a directory of this host's own
    */
   DemoFailover(
-      String host, Path state, GuestStore store, StoreWatch cluster, DemoLibvirt.Starter starter)
+      String host, Path state, GuestStore store, StoreWatch cluster, DemoLibvirt.Restarter starter)
       throws IOException {
     DemoLibvirt libvirt = new DemoLibvirt(starter);
     Ports.Settings settings =

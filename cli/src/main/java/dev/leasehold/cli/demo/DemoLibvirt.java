@@ -36,7 +36,7 @@ import java.util.function.Consumer;
  *
  * @param starter starts the guest
  */
-record DemoLibvirt(DemoLibvirt.Starter starter)
+record DemoLibvirt(DemoLibvirt.Restarter starter)
     implements LocalProcesses,
         LocalDefinitions,
         GuestStarts,
@@ -46,7 +46,7 @@ record DemoLibvirt(DemoLibvirt.Starter starter)
 
   /** Starts the demo's guest. */
   @FunctionalInterface
-  interface Starter {
+  interface Restarter {
     void start() throws LibvirtException;
   }
 

@@ -282,6 +282,9 @@ public final class ClusterOverview {
       if (guest.decision().state() == GuestState.DELETED) {
         report.addDeletedGuest(guest.record().guest().name());
       }
+      if (guest.decision().isShutdownOverdue()) {
+        report.addProblem(ProblemKind.GUEST_NOT_SHUT_DOWN.ofGuest(guest.record().guest().name()).with(Field.HOST, guest.record().run().host()).because(guest.decision().message(ports.daemon()::shown)));
+      }
       if (guest.isDown(ports.clock().bootNanos(), ports.settings().rebootWait())) {
         Problem lost = down(guest.record(), guest.decision().message(ports.daemon()::shown));
         Problem down = guest.decision().isDown() ? lost.with(Field.BLOCKED, true) : lost;
@@ -300,7 +303,7 @@ public final class ClusterOverview {
     rows.problems().forEach(report::addProblem);
     report.covered(
         scheduler.decidedBy().filter(this::provesStates).isPresent()
-            && all.stream().noneMatch(it -> it.decision().reason() == GuestReason.RUNS_UNRECORDED)
+            && all.stream().noneMatch(it -> mayNotRun(it.decision()))
             && cluster.filter(it -> isCovered(guests, it)).isPresent());
     guests.stream()
         .filter(guest -> guest.failoverAt().isPresent())
@@ -314,6 +317,13 @@ public final class ClusterOverview {
         .flatMap(it -> forecasts(it, cluster, guests).stream())
         .filter(it -> !isOutage || it.kind() != ProblemKind.HOST_LOSS_NOT_COVERED)
         .forEach(report::addProblem);
+  }
+
+  /** Whether a guest's record has a process, but does not show that the guest's CPUs run in it. */
+  private static boolean mayNotRun(Decision decision) {
+    return decision.reason() == GuestReason.RUNS_UNRECORDED
+        || decision.reason() == GuestReason.STARTING
+        || decision.state() == GuestState.MOVING_COLD;
   }
 
   private static GuestScheduler.Status inOutage(GuestScheduler.Status guest) {
@@ -475,7 +485,10 @@ public final class ClusterOverview {
   private static Optional<Guest.State> stateInReport(GuestState state) {
     return switch (state) {
       case RUNNING -> Optional.of(Guest.State.RUNNING);
-      case PAUSED -> Optional.of(Guest.State.PAUSED);
+      case STOPPING -> Optional.of(Guest.State.STOPPING);
+ case MIGRATING -> Optional.of(Guest.State.MIGRATING);
+ case MOVING_COLD -> Optional.of(Guest.State.MOVING_COLD);
+ case PAUSED -> Optional.of(Guest.State.PAUSED);
       case STOPPED -> Optional.of(Guest.State.STOPPED);
       case FAILING_OVER -> Optional.of(Guest.State.FAILING_OVER);
       case WAITING_FOR_FENCING -> Optional.of(Guest.State.WAITING_FOR_FENCING);

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
-/** The work that a {@link Decision} asks of a guest's controller. */
+import java.util.Optional;
+
+
+/** The upkeep that a {@link Decision} asks for: all work on a guest that is not a {@link Step} of an order. */
 public enum Action {
   /** There is nothing to do. */
   NONE,
@@ -29,7 +32,9 @@ public enum Action {
   /** Records that a drain has stopped the guest, because its host has died before it could. */
   RECORD_HAND_OVER,
 
-  /** Records the destination of a migration, which has ended or died before it could. */
+  /** Records the stop that a person has asked for, because its host has died before it could. */
+ RECORD_WISHED_STOP,
+ /** Records the destination of a migration, which has ended or died before it could. */
   RECORD_ARRIVAL,
 
   /** Records that a guest has ended here, although libvirt does not say why. */
@@ -53,8 +58,18 @@ public enum Action {
   /** Cancels the guest's autostart for this boot, and reports that if the guest has moved. */
   SKIP_AUTOSTART;
 
+  /** Says why the action has libvirt start the guest; empty if it does not. */
+  Optional<StartPurpose> startPurpose() {
+    return switch (this) {
+      case RESTART -> Optional.of(StartPurpose.FAILOVER);
+      case START_AFTER_OUTAGE -> Optional.of(StartPurpose.AFTER_OUTAGE);
+      case AUTOSTART -> Optional.of(StartPurpose.AUTOSTART);
+      default -> Optional.empty();
+    };
+  }
+
   /** Whether the action has libvirt start the guest. */
   boolean isStart() {
-    return this == RESTART || this == START_AFTER_OUTAGE || this == AUTOSTART;
+    return startPurpose().isPresent();
   }
 }

@@ -57,7 +57,7 @@ final class AutostartRules {
 
     Optional<Examination> found =
         view.examinationOf(view.record())
-            .filter(it -> !it.isStale(view.host()) && it.fault().isEmpty());
+            .filter(it -> !view.host().isStale(it) && it.fault().isEmpty());
     if (view.hosts().isEmpty() || found.isEmpty()) {
       return BootDecision.LATER;
     }
@@ -132,19 +132,19 @@ final class AutostartRules {
 
   private static Decision later(GuestView view, Decision byRecord) {
     boolean isExamined =
-        view.examinationOf(view.record()).filter(it -> !it.isStale(view.host())).isPresent();
+        view.examinationOf(view.record()).filter(it -> !view.host().isStale(it)).isPresent();
     if (view.hosts().isEmpty() || isExamined) {
       return byRecord;
     }
     return (byRecord.downtime().isPresent()
             ? byRecord
-            : byRecord.during(Downtime.of(view, Optional.empty())))
+            : byRecord.during(view.downtime(Optional.empty())))
         .withAction(Action.EXAMINE);
   }
 
   private static Decision starts(GuestView view, Decision byRecord) {
     GuestView.Host host = view.host();
-    Downtime downtime = Downtime.of(view, Optional.empty());
+    Downtime downtime = view.downtime(Optional.empty());
     Optional<GuestView.Awaited> awaited = view.turn().awaited();
     if (awaited.isPresent()) {
       Instant until = host.timeOf(awaited.get().until());

@@ -93,6 +93,13 @@ public record ClusterSnapshot(
         facts.now());
   }
 
+  /** Whether the live host with this name is marked as drained. */
+  boolean isDrained(String host) {
+    return facts.offers().stream()
+        .filter(it -> it.host().equalsIgnoreCase(host) && hosts.liveness(it.member()).isLive())
+        .anyMatch(it -> facts.policyOf(it.machine()).drained());
+  }
+
   /** Whether a machine is a live member now, in whichever generation. */
   boolean isAlive(String machine) {
     return facts.offerOf(machine).filter(it -> hosts.liveness(it.member()).isLive()).isPresent();

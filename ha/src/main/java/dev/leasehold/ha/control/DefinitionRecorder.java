@@ -53,7 +53,11 @@ final class DefinitionRecorder {
     return isNews;
   }
 
-  boolean isDefined() {
+  Optional<String> definedName() {
+ return definedAs;
+}
+
+ boolean isDefined() {
     return definedAs.isPresent();
   }
 

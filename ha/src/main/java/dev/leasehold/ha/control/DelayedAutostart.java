@@ -170,7 +170,7 @@ public final class DelayedAutostart {
         String name = defined.get().name();
         List<String> leftOut = host.starts().autostart(uuid, name);
         if (!leftOut.isEmpty()) {
-          host.events().accept(Starter.started(uuid, name, Starter.AT_BOOT, leftOut));
+          host.events().accept(Restarter.started(uuid, name, Restarter.AT_BOOT, leftOut));
         }
         host.tasks().sleep(host.delay());
       }
@@ -179,7 +179,7 @@ public final class DelayedAutostart {
         return; // The daemon's own exit may have ended the start, so the next daemon repeats it.
       }
       host.events()
-          .accept(AutostartRules.skipped(uuid, guest, refusal.orElse(Starter.messageOf(e))));
+          .accept(AutostartRules.skipped(uuid, guest, refusal.orElse(Restarter.messageOf(e))));
     } finally {
       starting = Optional.empty();
     }

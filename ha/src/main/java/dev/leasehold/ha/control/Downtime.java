@@ -24,19 +24,7 @@ public record Downtime(
     Optional<Long> leftSince,
     boolean isDown) {
 
-  /** Returns the downtime of the last decision, or a new one if that was about another run. */
-  static Downtime of(GuestView view, Optional<GuestRecord> lost) {
-    long now = view.host().nanos();
-    return view.progress()
-        .last()
-        .flatMap(Decision::downtime)
-        .filter(
-            it ->
-                it.lost.isPresent()
-                    ? lost.filter(it.lost.get()::isSameRun).isPresent()
-                    : lost.isEmpty())
-        .orElseGet(() -> new Downtime(lost, now, now, Optional.empty(), Optional.empty(), false));
-  }
+
 
   /** Returns this downtime for a guest whose time has not come yet. */
   Downtime notDueAt(long now) {

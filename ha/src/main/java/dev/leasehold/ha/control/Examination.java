@@ -70,11 +70,5 @@ public record Examination(
     return fault.isPresent() || file == RecordFile.LOCKED;
   }
 
-  /**
-   * Whether this examination is too old to decide a start. Its age counts from its end, because on
-   * slow storage the reading itself takes longer than {@link #FRESH}.
-   */
-  boolean isStale(GuestView.Host host) {
-    return host.isOver(endedAt, FRESH);
-  }
+
 }

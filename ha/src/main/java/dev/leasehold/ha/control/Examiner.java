@@ -56,7 +56,7 @@ record Examiner(Ports ports, GuestLedger ledger) {
         definedDisks(run)
             .filter(it -> Set.copyOf(it).equals(Set.copyOf(run.guest().disks())))
             .isEmpty();
-    LeaseEvidence leases = LeaseEvidence.read(run, hosts, ports.cluster());
+    LeaseEvidence leases = LeaseReader.read(run, hosts, ports.cluster());
     return new Examination(
         at,
         ports.nanos(),
@@ -91,7 +91,7 @@ record Examiner(Ports ports, GuestLedger ledger) {
             store.policy(record.uuid().toString()),
             store.policy(record.run().machine()),
             store.policy(ports.machine()));
-    LeaseEvidence leases = LeaseEvidence.read(record, hosts, ports.cluster());
+    LeaseEvidence leases = LeaseReader.read(record, hosts, ports.cluster());
     // A destination whose CPUs have never run leaves the leases untouched.
     boolean mayHaveMigrated =
         (record.run().end() == End.MIGRATED || !leases.coversAll(record))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.control.ComparisonSchedule.Inputs;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
@@ -24,15 +25,19 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Owns all that this host knows and does about one guest, whichever host that guest runs on. It
- * collects a {@link GuestView}, has {@link GuestMachine} decide, and carries the action out on a
- * task of its own. It has one action under way at most, and a guest whose disk hangs holds up none
- * of the other guests.
+ * The one driver of a guest on this host, whichever host that guest runs on. It collects a {@link
+ * GuestView}, has {@link GuestMachine} decide, hands the blocking calls to workers, and takes their
+ * results. The guest has at most one worker for its {@link Upkeep} and one for its orders, so a guest
+ * whose disk hangs can still be destroyed, and holds up none of the other guests.
  *
- * <p>Only the scheduler's task calls the methods under "the scheduler's side", and they never wait
- * for shared storage. Any task may call the others.
+ * <p>The state of a controller changes only under the scheduler's monitor, and nothing there waits
+ * for shared storage. Any task may read the volatile fields.
  */
-final class GuestController {
+final class GuestController implements StartGate.Driver, StartCandidate {
+
+  /** The most stages through which the guest's orders pass in one round. */
+  private static final int MAX_STAGES = 20;
+
   /** The pause after an unexpected exception. */
   private static final Duration AFTER_BUG = Duration.ofSeconds(10);
 
@@ -54,9 +59,9 @@ final class GuestController {
   private final RunRecorder runs;
   private final StopRecorder stops;
   private final DefinitionRecorder unrun;
-  private final SnapshotReturn parkedSnapshots;
-  private final Examiner examiner;
-  private final Starter starter;
+  private final Upkeep upkeep;
+ private final OrderDriver orders;
+ private final Restarter restarter;
   private final StartGate gate;
   private final LeftoverRemoval leftover;
   private final ComparisonSchedule comparisons;
@@ -64,17 +69,16 @@ final class GuestController {
   private volatile Optional<Decided> decided = Optional.empty();
   private volatile Observed observed = new Observed(Optional.empty(), List.of());
   private volatile Action inProgress = Action.NONE;
-  private volatile Optional<Examination> examination = Optional.empty();
-  private volatile GuestView.Attempts attempts = GuestView.Attempts.NONE;
   private volatile Optional<Arrival> arrival = Optional.empty();
 
   /** Whether something has changed since the last decision. */
   private volatile boolean isDirty = true;
 
   /** No action begins before this time, because the last one has failed. */
-  private volatile long pausedUntil;
+  private long pausedUntil;
 
-  // Only the scheduler's task uses the following fields.
+  private Optional<Examination> examination = Optional.empty();
+ private GuestView.Attempts attempts = GuestView.Attempts.NONE;
   private Optional<Integer> killed = Optional.empty();
   private Optional<Integer> autostartEnabledFor = Optional.empty();
   private String images = "";
@@ -103,20 +107,7 @@ final class GuestController {
   /** The rank of a name. Ranking matches patterns, which is slow. */
   private record Ranked(String name, int rank) {}
 
-  /**
-   * What all controllers of a host have in common.
-   *
-   * @param host describes this host as it is now, and does not block
-   * @param wake has the scheduler begin its next round at once
-   * @param observe tells all controllers now what has become of their processes
-   */
-  record Shared(
-      Ports ports,
-      ClusterReader cluster,
-      PackingSlots slots,
-      Supplier<GuestView.Host> host,
-      Runnable wake,
-      Runnable observe) {}
+
 
   GuestController(UUID uuid, GuestNote note, Shared shared) {
     this.uuid = uuid;
@@ -127,18 +118,21 @@ final class GuestController {
     this.runs = new RunRecorder(ports, ledger, cluster, shared.slots());
     this.stops = new StopRecorder(ports, ledger, cluster, runs, shared.slots());
     this.unrun = new DefinitionRecorder(ports, ledger, cluster);
-    this.parkedSnapshots = new SnapshotReturn(ports, ledger, stops);
-    this.examiner = new Examiner(ports, ledger);
-    this.starter = new Starter(ports, ledger, cluster);
+    this.restarter = new Restarter(ports, ledger, cluster, this::isStopOrdered);
     this.leftover = new LeftoverRemoval(ports, ledger);
-    this.gate = new StartGate(ports, this, ledger, runs, cluster);
+    this.gate = new StartGate(ports, this, restarter, leftover, ledger, runs, cluster);
+    this.upkeep = new Upkeep(ports, ledger, new Upkeep.Recorders(runs, stops, unrun, new SnapshotReturn(ports, ledger, stops)), restarter, gate, leftover, shared.host());
+    this.orders = new OrderDriver(uuid, shared, ledger, new StageWorkers(restarter, gate));
+    // A start of the daemon must not pass for the withdrawal of a wish.
+    orders.publishDeparture();
     this.pausedUntil = ports.nanos();
     this.comparisons = new ComparisonSchedule(pausedUntil);
   }
 
   // ---- what is known ----
 
-  UUID uuid() {
+@Override
+public UUID uuid() {
     return uuid;
   }
 
@@ -146,32 +140,45 @@ final class GuestController {
     return gate;
   }
 
-  GuestLedger ledger() {
-    return ledger;
-  }
-
-  Starter starter() {
-    return starter;
-  }
-
-  LeftoverRemoval leftover() {
-    return leftover;
-  }
-
-  Optional<Decision> decision() {
+@Override
+public Optional<Decision> decision() {
     return decided.map(Decided::decision);
   }
 
-  Action inProgress() {
-    return inProgress;
+  @Override
+  public Optional<StartPurpose> startPurpose() {
+    boolean isRequested =
+        orders.first().filter(it -> it.is(Request.Kind.START) && it.stage() == Stage.STARTING).isPresent();
+    return isRequested ? Optional.of(StartPurpose.REQUEST) : inProgress.startPurpose();
+  }
+
+  
+
+@Override
+public boolean isStarting() {
+    return startPurpose().isPresent();
+  }
+
+  
+
+@Override
+public boolean isStartRequested() {
+    return orders.first().filter(it -> it.is(Request.Kind.START)).isPresent();
+  }
+
+  @Override
+  public boolean isStopOrdered() {
+    return shared.book().ordersOf(uuid).stream().anyMatch(it -> it.is(Request.Kind.STOP));
   }
 
   GuestNote note() {
     return ledger.note();
   }
 
-  /** Returns the guest's shared record, as far as this host knows it. */
-  Optional<GuestRecord> record() {
+  
+
+@Override
+public Optional<GuestRecord> record() {
     return ledger.record();
   }
 
@@ -185,46 +192,63 @@ final class GuestController {
     return ledger.record().or(() -> note().outage().map(GuestNote.Outage::run));
   }
 
-  String name() {
+@Override
+public String name() {
     return shownRecord()
         .map(it -> it.guest().name())
         .or(() -> note().autostart().map(GuestNote.Autostart::name))
         .or(() -> observed.process().map(it -> it.guest().name()))
-        .orElse(uuid.toString());
-  }
+        .or(unrun::definedName).orElse(uuid.toString()); }
 
-  /** Returns the MiB that the guest takes of a host's memory; 0 if that is not known. */
-  long memory() {
+  
+
+@Override
+public long memory() {
     return record().map(it -> it.guest().memory()).orElse(0L);
   }
 
   /** Returns the MiB that the guest takes on this host: it has a process, or is being started. */
   long committedMemory() {
-    return process().map(GuestProcess::memory).orElseGet(() -> inProgress.isStart() ? memory() : 0);
+    return process().map(GuestProcess::memory).orElseGet(() -> isStarting() ? memory() : 0); }
+
+  
+
+@Override
+public long reservedMemory() {
+    boolean comesBack =
+        isStartPending()
+            || record()
+                .filter(it -> ports.ranHere(it) && it.wantsFailover() && it.run().end() != End.MIGRATED)
+                .isPresent();
+    return comesBack && !hasProcess() && decision().filter(Decision::isDown).isEmpty() ? memory() : committedMemory();
   }
 
-  /** Whether this host is to start the guest at boot, or after an outage. */
-  boolean isStartPending() {
+  
+
+@Override
+public boolean isStartPending() {
     GuestNote note = note();
     return note.autostart().isPresent() || note.outage().isPresent();
   }
 
-  /** Whether a mount or a device that this host's definition of the guest needs is missing. */
-  boolean lacksStorage() {
+  
+
+@Override
+public boolean lacksStorage() {
     return ports.definitions().lacksStorage(name());
   }
 
-  /**
-   * Whether the guest is to be started because this host has booted or rejoined, and not in a
-   * failover.
-   */
-  boolean startsAtBoot() {
+  
+
+@Override
+public boolean startsAtBoot() {
     Optional<Member> ranAs = record().filter(ports::ranHere).map(it -> it.run().member());
     return note().autostart().isPresent()
         || (ranAs.isPresent() && !ranAs.equals(ports.cluster().member()));
   }
 
-  Optional<GuestProcess> process() {
+@Override
+public Optional<GuestProcess> process() {
     return observed.process();
   }
 
@@ -380,8 +404,7 @@ final class GuestController {
             .process()
             .filter(it -> !it.isSuspended() && !it.isStarting())
             .filter(it -> heldByPid.containsKey(it.guest().pid()));
-    if (stopped.isEmpty()
-        || runs.written(stopped.get().guest().pid())
+    if (stopped.isEmpty() || isStopOrdered() || runs.written(stopped.get().guest().pid())
             .filter(GuestRecord::wantsFailover)
             .isPresent()) {
       return;
@@ -411,8 +434,10 @@ final class GuestController {
 
   // ---- the scheduler's side: one round ----
 
-  /** Returns the guest's position in {@code restart_first}; the lowest is started first. */
-  int rank() {
+  
+
+@Override
+public int rank() {
     String name = name();
     if (ranked.filter(it -> it.name().equals(name)).isEmpty()) {
       ranked = Optional.of(new Ranked(name, ports.settings().restarts().rank(name)));
@@ -431,7 +456,7 @@ final class GuestController {
         && inProgress == Action.NONE
         && observed.process().isEmpty()
         && record().isEmpty()
-        && !unrun.isDefined()
+        && orders.first().isEmpty() && !unrun.isDefined()
         && note().equals(GuestNote.NONE);
   }
 
@@ -443,27 +468,30 @@ final class GuestController {
   void step(
       GuestView.Host here, Optional<ClusterSnapshot> snapshot, long definitions, StartQueue queue) {
     isDirty = false;
-    // This is read before the view is made. An action that ends later may have outdated the view,
-    // so no new action may begin by that view.
-    Action busy = inProgress;
     askWhyEnded();
-    if (!busy.isStart()) {
-      starter.expireRestart();
+    boolean wasStarting = isStarting();
+ if (!wasStarting) { restarter.expireRestart();
     }
     if (observed.process().isEmpty()) {
       runs.heldFirmware().releaseUnlessNeeded(uuid, record());
       ports.definitions().firmwareNotes().noteEndOfUse(uuid);
     }
-    Optional<Inputs> inputs = inputsOfRecord(snapshot, definitions);
-    GuestView.Comparison comparison =
-        inputs
-            .map(it -> comparisons.urgency(it, here.nanos()))
-            .orElse(GuestView.Comparison.NOT_DUE);
-    GuestView view = view(here, snapshot, busy, comparison, queue.turnOf(this, snapshot));
-    Decision next = GuestMachine.decide(view);
+    Optional<Inputs> inputs;
+    GuestView view;
+    Decision next;
+    int stages = 0;
+    do {
+      orders.publishDeparture();
+      inputs = inputsOfRecord(snapshot, definitions);
+      GuestView.Comparison comparison =
+          inputs.map(it -> comparisons.urgency(it, here.nanos())).orElse(GuestView.Comparison.NOT_DUE);
+      view = view(here, snapshot, comparison, queue.turnOf(this, snapshot));
+      next = GuestMachine.decide(view);
+      // A daemon that is about to exit leaves the orders to the next daemon.
+    } while (next.step().isPresent() && !here.isRetired() && orders.apply(next.step().get(), view) && ++stages < MAX_STAGES);
     enter(view, next);
     boolean begins =
-        next.action() != Action.NONE && busy == Action.NONE && here.nanos() - pausedUntil >= 0;
+        next.action() != Action.NONE && inProgress == Action.NONE && stages < MAX_STAGES && here.nanos() - pausedUntil >= 0;
     if (next.action() == Action.KILL) {
       // The kill must not wait for an action that hangs.
       kill(observed.process().orElseThrow().guest());
@@ -473,7 +501,7 @@ final class GuestController {
     if (!hasRecordToKeep()) {
       comparisons.dueAt(here.nanos() + Duration.ofDays(1).toNanos());
     }
-    queue.decided(this, view, next, begins);
+    queue.decided(this, view, next, begins || (isStarting() && !wasStarting));
     if (isTimeDependent(next, snapshot) || (next.action() != Action.NONE && !begins)) {
       markDirty();
     }
@@ -483,8 +511,7 @@ final class GuestController {
   private boolean isTimeDependent(Decision next, Optional<ClusterSnapshot> snapshot) {
     GuestNote note = note();
     Optional<GuestRecord> unstopped = record().filter(it -> it.run().end() != End.ON_PURPOSE);
-    return next.downtime().isPresent()
-        || next.reason() == GuestReason.RUNS_UNRECORDED
+    return next.downtime().isPresent() || next.step().isPresent() || next.reason() == GuestReason.RUNS_UNRECORDED
         || next.reason() == GuestReason.MIGRATION_UNRECORDED
         || isStartPending()
         || leftover.isPending()
@@ -505,8 +532,9 @@ final class GuestController {
     boolean isRescue = note().isRescue(open.orElseThrow().run());
     GuestNote.Cause cause =
         switch (answer.get()) {
-          case INTENDED, DESTROYED -> GuestNote.Cause.ON_PURPOSE;
-          case START_FAILED -> isRescue ? GuestNote.Cause.CRASHED : GuestNote.Cause.ON_PURPOSE;
+          case INTENDED -> GuestNote.Cause.ON_PURPOSE;
+ case DESTROYED -> GuestNote.Cause.DESTROYED;
+          case START_FAILED -> isRescue ? GuestNote.Cause.CRASHED : GuestNote.Cause.START_FAILED;
           case MIGRATED -> GuestNote.Cause.MIGRATED;
           case CRASHED -> GuestNote.Cause.CRASHED;
           case UNKNOWN -> GuestNote.Cause.UNKNOWN;
@@ -543,7 +571,6 @@ final class GuestController {
   private GuestView view(
       GuestView.Host here,
       Optional<ClusterSnapshot> snapshot,
-      Action busy,
       GuestView.Comparison comparison,
       GuestView.Turn turn) {
     Optional<GuestView.LocalProcess> running =
@@ -552,17 +579,13 @@ final class GuestController {
             .map(
                 it ->
                     new GuestView.LocalProcess(
-                        it.id(),
-                        it.isStarting(),
-                        it.isRunning(),
-                        it.isSuspended(),
-                        !observed.leases().isEmpty(),
+                        it.id(), it.guest().name(), it.isStarting(), it.isRunning(), it.isSuspended(), it.isPaused(), it.migrates(), runs.haltOf(it.guest()), observed.leases().size(),
                         runs.written(it.guest().pid())));
     boolean hasEnabledAutostart = running.map(it -> it.id().pid()).equals(autostartEnabledFor);
     GuestView.Progress progress =
         new GuestView.Progress(
-            decision(), busy, comparison, hasEnabledAutostart, leftover.isDue(), attempts);
-    return new GuestView(here, snapshot, record(), running, note(), examination, progress, turn);
+            decision(), inProgress, comparison, hasEnabledAutostart, leftover.isDue(), attempts);
+    return new GuestView(here, snapshot, record(), running, note(), examination, progress, turn, orders.view(name()));
   }
 
   /**
@@ -622,22 +645,50 @@ final class GuestController {
     boolean isRoutine =
         isComparison && view.progress().comparison() == GuestView.Comparison.ROUTINE;
     inProgress = action;
+    List<RecordedLease> leases = observed.leases();
     ports
         .actions()
         .execute(
             () -> {
-              try {
-                execute(view, next, running);
-              } catch (IOException | RuntimeException e) {
-                pauseAfterFailure(e);
-              } finally {
-                inProgress = Action.NONE;
-                // A routine comparison that has changed nothing need not wake the scheduler.
-                if (!isRoutine || isDirty) {
-                  markDirtyAndWake();
-                }
+              Upkeep.Result result = upkeep.run(view, next, running, leases);
+              boolean isNews = !isRoutine || !(result instanceof Upkeep.Done);
+              shared.inNextRound().accept(() -> take(result, view, isNews));
+              // A routine comparison that has changed nothing need not wake the scheduler.
+              if (isNews || isDirty) {
+                shared.wake().run();
               }
             });
+  }
+
+  /** Takes the result of the upkeep that has begun by a view. */
+  private void take(Upkeep.Result result, GuestView view, boolean isNews) {
+    boolean wasRestart = inProgress == Action.RESTART || inProgress == Action.START_AFTER_OUTAGE;
+    inProgress = Action.NONE;
+    isDirty |= isNews;
+    switch (result) {
+      case Upkeep.Done _ -> {}
+      case Upkeep.Unfinished _ -> comparisons.dueAt(ports.nanos() + RETRY_DELAY.toNanos());
+      case Upkeep.Examined examined -> examination = Optional.of(examined.found());
+      case Upkeep.Attempted attempted -> {
+        examination = attempted.found().or(() -> examination);
+        noteAttempt(view.progress().attempts(), attempted.start());
+      }
+      case Upkeep.Failed failed -> {
+        pauseAfterFailure(failed.cause());
+        if (wasRestart) {
+          noteAttempt(view.progress().attempts(), new StartResult.Failed(Reason.of(failed.cause())));
+        }
+      }
+    }
+  }
+
+  /** Sets the time of the next attempt to start a lost guest. */
+  private void noteAttempt(GuestView.Attempts before, StartResult start) {
+    Optional<String> failure = start instanceof StartResult.Failed failed ? Optional.of(failed.error()) : Optional.empty();
+    int failures = before.failures() + (failure.isPresent() ? 1 : 0);
+    long pause =
+        Math.min(RETRY_DELAY.toNanos() << Math.min(failures, Byte.SIZE), (lacksStorage() ? FOR_STORAGE : MAX_PAUSE).toNanos());
+    attempts = new GuestView.Attempts(failures, failure.or(before::failure), Optional.of(ports.nanos() + pause));
   }
 
   /** Pauses after a failed decision or action. A fault of the storage is reported elsewhere. */
@@ -654,237 +705,22 @@ final class GuestController {
     }
   }
 
-  // ---- the actions, each on a task of its own ----
-
-  private void execute(GuestView view, Decision chosen, Optional<GuestProcess> running)
-      throws IOException {
-    switch (chosen.action()) {
-      case NONE, KILL -> {}
-      case RECORD_RUN -> {
-        runs.follow(running.orElseThrow(), observed.leases());
-        parkedSnapshots.runIfDue();
-      }
-      case RECORD_STOP -> {
-        if (record().filter(GuestRecord::hasRun).isEmpty()) {
-          unrun.record();
-        } else if (stops.record()) {
-          parkedSnapshots.runIfDue();
-        } else {
-          comparisons.dueAt(ports.nanos() + RETRY_DELAY.toNanos());
-        }
-      }
-      case ENABLE_AUTOSTART -> enableAutostart();
-      case UNDEFINE -> leftover.run();
-      case EXAMINE -> examine(view);
-      case FENCE -> askForFencing(view, chosen);
-      case RECORD_HAND_OVER -> end(view.record().orElseThrow(), End.DRAINED);
-      case RECORD_UNKNOWN_END -> end(view.record().orElseThrow(), End.UNKNOWN);
-      case RECORD_ARRIVAL -> {
-        GuestRecord arrived = view.examination().flatMap(Examination::arrived).orElseThrow();
-        boolean _ = ledger.replace(view.record().orElseThrow(), arrived);
-      }
-      case CANCEL_FAILOVER -> cancelFailover(view, view.record().orElseThrow());
-      case RESTART, START_AFTER_OUTAGE -> attempt(view, chosen);
-      case FORGET_OUTAGE -> forgetOutage(view);
-      case AUTOSTART -> autostart(view.note().autostart().orElseThrow());
-      case SKIP_AUTOSTART -> skipAutostart(AutostartRules.evaluate(view));
-    }
-  }
-
-  private void examine(GuestView view) {
-    Optional<GuestRecord> stopped =
-        view.note().outage().filter(_ -> view.process().isEmpty()).map(GuestNote.Outage::run);
-    examination = Optional.of(examiner.examine(stopped, view.cluster().orElseThrow().hosts()));
-  }
-
-  /**
-   * Examines the guest anew, and returns that examination if the machine still decides on the same
-   * action. So nothing is started or fenced by a record, a policy or a lease that was read earlier.
-   */
-  private Optional<Examination> confirm(GuestView view, Decision chosen) {
-    examine(view);
-    GuestView.Attempts tried = view.progress().attempts();
-    GuestView.Progress progress =
-        new GuestView.Progress(
-            Optional.of(chosen), Action.NONE, GuestView.Comparison.NOT_DUE, true, false, tried);
-    GuestView fresh =
-        new GuestView(
-            shared.host().get(),
-            view.cluster(),
-            record(),
-            view.process(),
-            note(),
-            examination,
-            progress,
-            view.turn());
-    return examination.filter(
-        it ->
-            it.fault().isEmpty()
-                && fresh.record().equals(view.record())
-                && GuestMachine.decide(fresh).action() == chosen.action());
-  }
-
-  private void askForFencing(GuestView view, Decision chosen) {
-    if (confirm(view, chosen).isPresent()) {
-      ClusterSnapshot snapshot = view.cluster().orElseThrow();
-      Map<Member, Long> freeAt = snapshot.freeAt();
-      RecordedLeases.overdueOwner(view.record().orElseThrow(), snapshot.hosts())
-          .ifPresent(it -> ports.daemon().wantFencing(it, freeAt.getOrDefault(it, ports.nanos())));
-    }
-  }
-
-  private void end(GuestRecord record, End end) throws IOException {
-    boolean _ = ledger.replace(record, record.ended(end));
-  }
-
-  /** A guest that may still run on a host without a watchdog does not count as stopped. */
-  private void cancelFailover(GuestView view, GuestRecord record) throws IOException {
-    boolean mayRun =
-        !view.isFromThisMachine(record)
-            && RecordedLeases.mayStillRun(
-                record, RecordedLeases.liveness(record, view.hosts().orElseThrow()));
-    boolean _ = ledger.replace(record, mayRun ? record.withoutHa() : record.ended(End.ON_PURPOSE));
-  }
-
-  /** Makes one attempt to start a lost guest, and sets the time of the next attempt. */
-  private void attempt(GuestView view, Decision chosen) {
-    Optional<String> failure;
-    try {
-      failure =
-          chosen.action() == Action.RESTART
-              ? restart(view, chosen)
-              : startAfterOutage(view, chosen);
-    } catch (IOException e) {
-      failure = Optional.of(String.valueOf(e.getMessage()));
-    } catch (RuntimeException e) {
-      pauseAfterFailure(e);
-      failure = Optional.of(Reason.of(e));
-    }
-    GuestView.Attempts before = view.progress().attempts();
-    int failures = before.failures() + (failure.isPresent() ? 1 : 0);
-    long pause =
-        Math.min(
-            RETRY_DELAY.toNanos() << Math.min(failures, Byte.SIZE),
-            (lacksStorage() ? FOR_STORAGE : MAX_PAUSE).toNanos());
-    attempts =
-        new GuestView.Attempts(
-            failures, failure.or(before::failure), Optional.of(ports.nanos() + pause));
-  }
-
-  private Optional<String> restart(GuestView view, Decision chosen) throws IOException {
-    GuestRecord lost = view.record().orElseThrow();
-    Optional<Ports.Claim> claim =
-        ports.processes().isHostShuttingDown() ? Optional.empty() : ports.daemon().claim(lost);
-    if (claim.isEmpty()) {
-      return Optional.empty();
-    }
-    try (Ports.Claim _ = claim.get()) {
-      // Another host may have held the claim since the decision.
-      Optional<Examination> found = confirm(view, chosen);
-      return found.isEmpty()
-          ? Optional.empty()
-          : starter.restart(
-              lost, found.get().leases(), view.hosts().orElseThrow(), /* canAsk= */ false);
-    }
-  }
-
-  private Optional<String> startAfterOutage(GuestView view, Decision chosen) throws IOException {
-    Optional<Examination> found = confirm(view, chosen);
-    if (found.isEmpty()) {
-      return Optional.empty();
-    }
-    Optional<String> _ = gate.takeRefusal(); // It belongs to an earlier start.
-    Optional<String> failure =
-        starter.startAfterOutage(
-            view.note().outage().orElseThrow(), found.get().leases(), view.hosts().orElseThrow());
-    // After a reboot, this start has taken the place of the guest's autostart.
-    Optional<GuestNote.Autostart> replaced =
-        view.note().autostart().filter(_ -> note().autostart().isEmpty());
-    if (failure.isPresent() && replaced.isPresent()) {
-      reportNotAutostarted(replaced.get(), gate.takeRefusal().orElse(failure.get()));
-    }
-    return failure;
-  }
-
-  private void forgetOutage(GuestView view) {
-    GuestRecord run = view.note().outage().orElseThrow().run();
-    ledger.change(it -> it.withOutage(Optional.empty()));
-    if (!RestartRules.isLeftToItsRecord(view, run)) {
-      Optional<String> failure = view.progress().attempts().failure();
-      String changed =
-          "it is not defined on this host with the disks that it had, or somebody has had one of"
-              + " them since";
-      String cause = failure.map(it -> "it cannot be started: " + it).orElse(changed);
-      ports.warn(
-          "guest %s is not restarted after the outage, because %s"
-              .formatted(run.guest().name(), cause));
-    }
-  }
-
-  private void enableAutostart() {
-    try {
-      ports.starts().enableAutostart(uuid);
-    } catch (LibvirtException e) {
-      ports.warn(
-          "guest %s keeps its HA, but libvirt has not enabled its autostart on this host: %s; run: virsh autostart %s"
-              .formatted(name(), e.message(), ShellWord.of(name())));
-    }
-  }
-
-  private void autostart(GuestNote.Autostart due) {
-    Optional<String> _ = gate.takeRefusal(); // It belongs to an earlier start.
-    Optional<String> failure =
-        starter.autostart(due).map(error -> gate.takeRefusal().orElse(error));
-    // A start that the daemon's own exit has ended is left to the next daemon.
-    if (failure.isEmpty() || !shared.host().get().isRetired()) {
-      ledger.change(it -> it.withAutostart(Optional.empty()));
-      failure.ifPresent(cause -> reportNotAutostarted(due, cause));
-    }
-  }
-
-  private void skipAutostart(AutostartRules.BootDecision verdict) {
-    Optional<GuestNote.Autostart> due = note().autostart();
-    ledger.change(it -> it.withAutostart(Optional.empty()));
-    if (verdict == AutostartRules.BootDecision.MOVED && due.isPresent()) {
-      String unknown =
-          "its record, which names its last host, cannot be read; see \"leasehold status\"";
-      reportNotAutostarted(due.get(), record().map(this::describeLocation).orElse(unknown));
-    }
-  }
-
-  private String describeLocation(GuestRecord record) {
-    Run run = record.run();
-    if (record.isForgotten()) {
-      return "it was forgotten with --forget; to start it with the definition on this host: virsh"
-          + " start "
-          + ShellWord.of(record.guest().name());
-    }
-    return ports.ranHere(record)
-        ? "another host has had one of its disks since; see \"leasehold why\""
-        : "it has been on host %s since %s"
-            .formatted(run.host(), ports.daemon().shown(run.since()));
-  }
-
-  private void reportNotAutostarted(GuestNote.Autostart due, String cause) {
-    GuestEvent event = AutostartRules.skipped(uuid, due, cause);
-    Optional<String> elsewhere =
-        record()
-            .filter(it -> !it.isForgotten() && it.run().end() == End.NONE && !ports.ranHere(it))
-            .map(it -> it.run().host());
-    ports.daemon().report(elsewhere.map(it -> event.with("host", it)).orElse(event));
-  }
-
   // ---- the gate's side ----
 
-  /** Notes the end of the guest's last process now, if the scheduler has not seen it yet. */
-  void catchUpBefore(Guest next) {
+  @Override
+ public long room() {
+ return shared.roomFor().applyAsLong(uuid);
+}
+
+@Override
+ public void catchUpBefore(Guest next) {
     if (observed.process().filter(it -> it.guest().pid() != next.pid()).isPresent()) {
       shared.observe().run();
     }
   }
 
-  /** Notes that a process is the destination of a migration, so that the arrival is reported. */
-  void expectArrival(Guest guest) {
+  @Override
+ public void expectArrival(Guest guest) {
     arrival =
         Optional.of(
             new Arrival(guest, record().filter(GuestRecord::isListed).map(it -> it.run().host())));

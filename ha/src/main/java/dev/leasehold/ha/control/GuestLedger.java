@@ -41,7 +41,7 @@ final class GuestLedger {
   private Optional<Long> readAt = Optional.empty();
   private GuestNote note;
   private GuestNote storedNote;
-  private Optional<Map.Entry<Move, Departure>> departure = Optional.empty();
+  private Optional<Departure> departure = Optional.empty();
 
   /**
    * @param changed is run after each change of the record or the note, and must not block
@@ -210,33 +210,30 @@ final class GuestLedger {
     return writers.stream().max(Comparator.comparing(LastWriter::since));
   }
 
-  // ---- a move ----
+  // ---- a stop or a move ----
 
-  /** Returns what a move needs in the record of a process. */
+  /** Returns what an order needs in the record of a process. */
   synchronized Optional<Departure> departure(RunId process) {
     return departure().filter(it -> it.run().matches(process));
   }
 
   synchronized Optional<Departure> departure() {
-    return departure.map(Map.Entry::getValue);
+    return departure;
   }
 
-  /** Notes what a move needs, unless that move has been given up. */
-  void beginDeparture(Move move, Departure next) {
+  /** Notes what the guest's order needs in the record; empty if it needs nothing there. */
+  void setDeparture(Optional<Departure> next) {
+    boolean isNews;
     synchronized (this) {
-      if (move.phase() != Operation.Phase.ENDED) {
-        departure = Optional.of(Map.entry(move, next));
-      }
+      isNews = !departure.equals(next);
+      departure = next;
     }
-    changed.run();
+    if (isNews) {
+      changed.run();
+    }
   }
 
-  void endDeparture(Move move) {
-    synchronized (this) {
-      departure = departure.filter(it -> !it.getKey().equals(move));
-    }
-    changed.run();
-  }
+
 
   // ---- the note ----
 

@@ -1,6 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.ha.record.Wish;
+import dev.leasehold.ondisk.ShellWord;
+import static dev.leasehold.ha.control.GuestReason.STOP_OVERDUE;
+import static dev.leasehold.ha.control.GuestReason.SHUTTING_DOWN;
+import static dev.leasehold.ha.control.GuestReason.MOVE_OVERDUE;
+import static dev.leasehold.ha.control.GuestReason.BEING_MOVED;
+import static dev.leasehold.ha.control.GuestReason.STOP_UNPROVEN;
+import static dev.leasehold.ha.control.GuestReason.START_UNFULFILLED;
+import static dev.leasehold.ha.control.GuestReason.START_WISHED;
+import static dev.leasehold.ha.control.GuestState.STOPPING;
+import static dev.leasehold.ha.control.GuestState.MIGRATING;
+import static dev.leasehold.ha.control.GuestState.MOVING_COLD;
 import static dev.leasehold.ha.control.GuestReason.CLUSTER_UNREADABLE;
 import static dev.leasehold.ha.control.GuestReason.CRASHED_WITHOUT_HA;
 import static dev.leasehold.ha.control.GuestReason.CRASH_UNRECORDED;
@@ -39,13 +51,14 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * The state machine of a guest: one pure function from a view to the state, the reason and the
- * action. It does no I/O, reads no clock, and keeps nothing between two calls.
+ * The state machine of a guest: one pure function from a view to the state, the reason, the upkeep
+ * and the next step of the guest's orders. It does no I/O, reads no clock, and keeps nothing between
+ * two calls.
  *
- * <p>The state follows from the guest's record and the liveness of its host, so all hosts come to
- * the same state without talking to each other. {@link #decide} picks one handler for the situation
- * of the guest. {@link RestartRules} is the handler for a guest that is lost, and {@link
- * AutostartRules} for a guest that is to be started at boot.
+ * <p>The state follows from the guest's record, from the {@link Wish} in that record, and from the
+ * liveness of its host, so all hosts come to the same state without talking to each other. {@link
+ * RestartRules} is the handler for a guest that is lost, {@link AutostartRules} for a guest that is
+ * to be started at boot, and {@link OrderRules} for what a person has asked of this host.
  */
 record GuestMachine(GuestView view) {
   /**
@@ -61,17 +74,32 @@ record GuestMachine(GuestView view) {
    */
   private static final Duration EXIT_GRACE = Duration.ofSeconds(5);
 
-  /** Decides the next state of a guest, and what this host is to do for it. */
+  /** How long a start that a person has asked for may take before the guest counts as down. */
+ private static final Duration WISHED_START = Duration.ofMinutes(5);
+
+ /** Decides the next state of a guest, and what this host is to do for it. */
   static Decision decide(GuestView view) {
-    return new GuestMachine(view).decide();
+    GuestMachine machine = new GuestMachine(view);
+    Decision decision = machine.withoutOrders().withStep(Optional.empty());
+    return view.orders().map(orders -> machine.withOrders(orders, decision)).orElse(decision);
   }
 
-  private Decision decide() {
+  /** Adds the next step of the guest's orders, and drops the upkeep that those orders exclude. */
+  private Decision withOrders(OrderView orders, Decision decision) {
+    Action upkeep = decision.action();
+    boolean isExcluded =
+        (orders.order().stage() == Stage.STARTING && upkeep != Action.KILL) || (orders.hasStop() && upkeep.isStart());
+    return decision
+        .withAction(isExcluded ? Action.NONE : upkeep)
+        .withStep(Optional.of(OrderRules.next(view, orders, upkeep)));
+  }
+
+  private Decision withoutOrders() {
     Optional<Decision> last = view.progress().last();
     if (view.progress().inProgress().isStart() && last.flatMap(Decision::downtime).isPresent()) {
       return RestartRules.whileStarting(view, last.get());
     }
-    Decision byRecord = view.record().map(this::byRecord).orElse(Decision.of(UNKNOWN, NO_RECORD));
+    Decision byRecord = view.record().map(it -> orUnstarted(it, byRecord(it))).orElse(Decision.of(UNKNOWN, NO_RECORD));
     return view.process()
         .map(process -> withProcess(process, byRecord))
         .orElseGet(() -> withoutProcess(byRecord));
@@ -204,8 +232,11 @@ record GuestMachine(GuestView view) {
     if (hasUnrecordedEnd(record)) {
       return justEnded(record, liveness);
     }
-    if (isColdMoveUnrecorded(record, liveness)) {
-      return unchanged().withAction(Action.RECORD_HAND_OVER);
+    if (record.isToStop() && liveness.isGone()) {
+      return lostWhileStopping(record, liveness);
+    }
+    if (record.destination().isPresent() && hasEndedWithItsHost(record, liveness)) {
+      return lostWhileMovingCold();
     }
     End end = record.run().end();
     if (end == End.MIGRATED || (end == End.UNKNOWN && record.wantsFailover())) {
@@ -221,8 +252,11 @@ record GuestMachine(GuestView view) {
           ? decision.withAction(Action.FENCE)
           : decision;
     }
-    return endedWithoutHa(record, liveness);
-  }
+    if (record.destination().isPresent() && end == End.NONE) {
+      // The host of a cold move has died without a watchdog. Even a guest without HA waits for it.
+      return waitingForFencing(record).during(view.downtime(Optional.of(record)).blockedAt(view.host().nanos(), Duration.ZERO));
+    }
+    return endedWithoutHa(record, liveness); }
 
   /** Returns the last decision without its action. */
   private Decision unchanged() {
@@ -266,19 +300,77 @@ record GuestMachine(GuestView view) {
   }
 
   /**
-   * Whether the guest's host has died in a cold move, before it had recorded the guest's end. The
-   * guest may not have shut down, so its end needs the same proof as in any other failover.
+   * Whether the guest's host has died before it had recorded the guest's end, and the guest has
+   * provably ended with it. The proof is a watchdog, a fencing, or that host's own return.
    */
-  private boolean isColdMoveUnrecorded(GuestRecord record, Liveness liveness) {
+  private boolean hasEndedWithItsHost(GuestRecord record, Liveness liveness) {
     return record.run().end() == End.NONE
         && liveness.isGone()
         && !record.hasRestartAttempt()
         && (record.run().watchdog()
             || liveness == Liveness.FENCED
             || liveness == Liveness.LEFT
-            || record.isUnderHostId(view.host().settings().machine(), cluster().hosts().me()))
-        && record.destination().isPresent();
+            || record.isUnderHostId(view.host().settings().machine(), cluster().hosts().me()));
   }
+
+  // ---- what a person has asked for ----
+
+  /** The guest runs on a live host, and a stop or a move is under way. */
+  private static Decision withWish(GuestRecord record, Wish wish) {
+    String name = ShellWord.of(record.guest().name());
+    return switch (wish) {
+      case Wish.Stop stop ->
+          stop.isOverdue() ? Decision.of(STOPPING, STOP_OVERDUE, name) : Decision.of(STOPPING, SHUTTING_DOWN);
+      case Wish.MoveCold move ->
+          move.isOverdue()
+              ? Decision.of(MOVING_COLD, MOVE_OVERDUE, name, move.host())
+              : Decision.of(MOVING_COLD, BEING_MOVED, move.host());
+      case Wish.Migrate move -> Decision.of(MIGRATING, BEING_MOVED, move.host());
+      case Wish.Run run -> Decision.of(RUNNING, GuestReason.STARTING, run.host());
+    };
+  }
+
+  /**
+   * The guest's host has died during a stop. The guest is never restarted, and any host records its
+   * stop once its end is proven.
+   */
+  private Decision lostWhileStopping(GuestRecord record, Liveness liveness) {
+    return hasEndedWithItsHost(record, liveness)
+        ? Decision.of(STOPPED, PLAIN).withAction(Action.RECORD_WISHED_STOP)
+        : Decision.of(UNKNOWN, STOP_UNPROVEN, record.run().host(), StartAdvice.hostOperand(record));
+  }
+
+  /**
+   * The guest's host has died during a cold move, and the guest has provably ended with it, whether
+   * it had shut down or not. Any host now records the end {@link End#DRAINED}, as the dead host would
+   * have. By that end the guest is lost, even without HA, so {@link RestartRules#lost} starts it: on
+   * the destination in its wish, or on any host with room if the destination dies, fails, or has not
+   * started it within three minutes.
+   *
+   * <p>While the end is not proven, because the dead host has no watchdog and nobody has fenced it,
+   * this method is not reached, and no host starts the guest.
+   */
+  private Decision lostWhileMovingCold() {
+    return unchanged().withAction(Action.RECORD_HAND_OVER);
+  }
+
+  /** Shows a wish to run that no failover takes care of. It becomes an alarm, and starts nothing. */
+  private Decision orUnstarted(GuestRecord record, Decision decision) {
+    if (!(record.wish().orElse(null) instanceof Wish.Run wish)
+        || record.wantsFailover()
+        || (decision.state() != STOPPED && decision.state() != FAILED)) {
+      return decision;
+    }
+    Downtime waited = view.downtime(Optional.of(record)).blockedAt(view.host().nanos(), WISHED_START);
+    Decision shown =
+        waited.isDown()
+            ? Decision.of(FAILED, START_UNFULFILLED, ShellWord.of(record.guest().name()), wish.host())
+            : Decision.of(decision.state(), START_WISHED, wish.host());
+    return shown.during(waited).withAction(decision.action());
+  }
+
+  // ---- the state of the guest, by its host ----
+
 
   /** The guest has a process on a host that renews its lease, or is only late with that. */
   private Decision onLiveHost(GuestRecord record) {
@@ -289,17 +381,18 @@ record GuestMachine(GuestView view) {
           HALTED,
           halt.get().message(record.guest().name(), record.run().host(), hasHa(record)));
     }
-    if (!record.run().paused()) {
-      return Decision.of(RUNNING, PLAIN);
+    Optional<Decision> wished = record.wish().map(it -> withWish(record, it));
+    if (!record.run().paused() || wished.filter(Decision::isShutdownOverdue).isPresent()) {
+      return wished.orElse(Decision.of(RUNNING, PLAIN));
     }
     return Decision.of(PAUSED, hasHa(record) && !record.guest().wantsRestart() ? SUSPENDED : PLAIN);
   }
 
   /** The guest's host has stopped renewing its lease, and still holds it. */
   private Decision onUnresponsiveHost(GuestRecord record) {
-    if (record.wantsFailover() && !record.run().watchdog()) {
-      return Decision.of(
-          WAITING_FOR_FENCING, NOT_FENCED, record.run().host(), RestartRules.hostOperand(record));
+    boolean isToRun = record.wantsFailover() || record.destination().isPresent();
+ if (isToRun && !record.run().watchdog()) {
+      return waitingForFencing(record);
     }
     Optional<String> obstacle = cluster().forecast().obstacle(record.uuid());
     if (obstacle.isPresent()) {
@@ -308,6 +401,10 @@ record GuestMachine(GuestView view) {
     return record.wantsFailover()
         ? Decision.of(FAILING_OVER, HOST_UNRESPONSIVE).failingOverAt(freeAt(record))
         : Decision.of(UNKNOWN, HOST_UNRESPONSIVE);
+  }
+
+  private static Decision waitingForFencing(GuestRecord record) {
+    return Decision.of(WAITING_FOR_FENCING, NOT_FENCED, record.run().host(), StartAdvice.hostOperand(record));
   }
 
   /** The guest has crashed, or has ended with its host, and was not to be restarted then. */

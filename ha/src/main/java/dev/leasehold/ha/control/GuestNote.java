@@ -47,7 +47,12 @@ public record GuestNote(
   public enum Cause {
     /** libvirt has yet to say why. */
     OPEN(End.NONE),
+    /** The guest has powered itself off, or it is not known which kind of stop has ended it. */
     ON_PURPOSE(End.ON_PURPOSE),
+    /** A command of libvirt has destroyed or saved the guest. */
+    DESTROYED(End.ON_PURPOSE),
+    /** A start has failed that was not meant to bring back a lost guest. */
+    START_FAILED(End.ON_PURPOSE),
     MIGRATED(End.MIGRATED),
     /** Neither libvirt nor the guest's log says why. */
     UNKNOWN(End.UNKNOWN),

@@ -26,6 +26,15 @@ public enum GuestReason {
   MIGRATION_UNRECORDED("it has left its host by a migration, and no host has recorded it since"),
   AUTOSTART_DUE("its autostart has yet to start it"),
 
+  // ---- guests for which a person has a wish ----
+  SHUTTING_DOWN("it was told to shut down, and stays off afterwards"),
+  STOP_OVERDUE("it was told to shut down more than five minutes ago, and still runs. To destroy it: leasehold stop --force %1$s. To keep it running: leasehold stop --cancel %1$s"),
+  BEING_MOVED("it is being moved to host %s"),
+  MOVE_OVERDUE("it was told to shut down for its move to host %2$s more than five minutes ago, and still runs. It moves when it has shut down. To call that off: leasehold migrate --cancel %1$s"),
+  STOP_UNPROVEN("it was to stop, but may still run on host %s, which has no watchdog. Once its power is off, run: leasehold fenced %s"),
+  START_WISHED("it is to be started on host %s"),
+  START_UNFULFILLED("it was to be started on host %2$s, and has not been. To try again: leasehold start %1$s. To leave it off: leasehold stop %1$s"),
+
   // ---- guests that are lost, or may be, and are not restarted ----
 
   HOST_UNRESPONSIVE("its host is unresponsive"),

@@ -39,7 +39,7 @@ import java.util.stream.Stream;
  *
  * <p>Two tasks drive it, each about twice a second. One calls {@link #readCluster}, which blocks
  * for as long as the storage does. The other calls {@link #round}, which never waits for shared
- * storage, so the ends of guests are noted even in an outage. Any task may call the other methods.
+ * storage, so the ends of guests are noted even in an outage. Only a round changes the state of a guest, except that a call of libvirt may have the processes observed earlier. Any task may call the other methods.
  */
 public final class GuestScheduler {
   /** How often the leases of all processes are listed while no process changes. */
@@ -54,16 +54,17 @@ public final class GuestScheduler {
   private final Ports ports;
   private final ClusterReader cluster;
   private final long createdAt;
-  private final GuestController.Shared shared;
+  private final Shared shared;
   private final Tasks.Signal wakeSignal;
   private final Map<UUID, GuestController> controllers = new ConcurrentHashMap<>();
   private final StartQueue queue;
-  private final RequestDesk desk;
+  private final OrderBook book;
+ private final RequestDesk desk;
 
-  /** What the engine has reported, for the next round. */
+  /** What the engine and the workers have reported, for the next round. */
   private final Queue<Runnable> news = new ConcurrentLinkedQueue<>();
 
-  /** When libvirt or a request last asked about each guest. Its controller must outlast that. */
+  /** When libvirt last asked about each guest. Its controller must outlast that. */
   private final Map<UUID, Long> askedAt = new ConcurrentHashMap<>();
 
   /** Whether a task is in {@link #serveAndTidy}. */
@@ -129,7 +130,7 @@ public final class GuestScheduler {
                     .filter(it -> it.lost().isPresent() && nanos - it.since() >= planned)
                     .isPresent();
             case UNKNOWN -> hasHa && decision.reason() == GuestReason.CRASH_UNRECORDED;
-            case RUNNING, STOPPED, WAITING_FOR_HOST, ACTIVE, DELETED -> false;
+            case RUNNING, STOPPING, MIGRATING, MOVING_COLD, STOPPED, WAITING_FOR_HOST, ACTIVE, DELETED -> false;
           };
     }
   }
@@ -140,23 +141,18 @@ public final class GuestScheduler {
     this.cluster = new ClusterReader(ports);
     this.createdAt = ports.nanos();
     this.wakeSignal = ports.tasks().newSignal();
-    this.shared =
-        new GuestController.Shared(
-            ports,
-            cluster,
-            new PackingSlots(ports),
-            this::host,
-            wakeSignal::raise,
-            this::observeProcesses);
+    this.book = new OrderBook(ports, cluster, wakeSignal::raise, () -> isRetired);
+    this.desk = new RequestDesk(ports, book);
+    if (ports.requests().isPresent()) {
+      desk.restore();
+    }
+    this.shared = new Shared(ports, cluster, new PackingSlots(ports), book, this::host, () -> isRetired, wakeSignal::raise, news::add, this::observeProcesses, this::roomFor);
     this.queue = new StartQueue(ports, controllers.values());
     ports
         .notes()
         .readAll(ports.definitions(), ports::warn)
         .forEach((guest, note) -> controllers.put(guest, new GuestController(guest, note, shared)));
-    this.desk =
-        new RequestDesk(ports, cluster, this::askedController, this::processes, () -> isRetired);
-    desk.restore();
-  }
+    }
 
   private GuestController controllerOf(UUID guest) {
     return controllers.computeIfAbsent(
@@ -168,10 +164,33 @@ public final class GuestScheduler {
     return controllerOf(guest);
   }
 
-  /** Lists the processes as they are now, and tells their controllers of any change. */
-  private synchronized List<GuestProcess> processes() {
+  /** Returns the MiB that are left for a guest, after a look at the processes as they are now. */
+  private synchronized long roomFor(UUID guest) {
     observeProcesses();
-    return processes;
+    return queue.room() + controllerOf(guest).reservedMemory();
+  }
+
+  /** The guests of this host, as the order book sees them during a round. */
+  private final class BookedGuests implements OrderBook.Guests {
+
+    @Override
+    public List<GuestProcess> processes() {
+      Comparator<Guest> order =
+          Comparator.comparing((Guest it) -> recordOf(it.uuid()).isEmpty())
+              .thenComparingInt(it -> controllerOf(it.uuid()).rank())
+              .thenComparing(Guest::name);
+      return processes.stream().sorted(Comparator.comparing(GuestProcess::guest, order)).toList();
+    }
+
+    @Override
+    public Optional<GuestRecord> recordOf(UUID guest) {
+      return controllerOf(guest).record();
+    }
+
+    @Override
+    public String nameOf(UUID guest) {
+      return controllerOf(guest).name();
+    }
   }
 
   private GuestView.Host host() {
@@ -185,17 +204,16 @@ public final class GuestScheduler {
         ports.starts().canCallLibvirt(),
         isRetired,
         ports.starts().hasLibvirtAnswered(),
-        ports.daemon().losses());
-  }
+        ports.daemon().losses(), ports.cluster().extended(Duration.ZERO, Work.TRANSFERS_IN_STEP)); }
 
-  // ---- the two tasks ----
+ // ---- the two tasks ----
 
   /**
    * Reads the hosts, the records and the policies, if that is due, and has the requests served.
    * Blocks on storage.
    */
   public void readCluster() throws IOException {
-    boolean isUrgent = isAnyWaiting || desk.isBusy();
+    boolean isUrgent = isAnyWaiting || book.isBusy();
     if (isReadWanted) {
       isReadWanted = false;
       isUrgent = true;
@@ -230,8 +248,10 @@ public final class GuestScheduler {
   }
 
   private void serveRequests(boolean mayHaveNews) {
-    try {
-      desk.serve(mayHaveNews);
+    if (isRetired || ports.requests().isEmpty()) {
+ return;
+}
+ try { desk.serve(mayHaveNews);
     } catch (IOException e) {
       // Failover does not depend on this, and the command that waits says that it has no reply.
       ports.debug("requests are not served: " + Reason.of(e));
@@ -272,19 +292,23 @@ public final class GuestScheduler {
   }
 
   /** Runs one round, in which each controller decides for which something has changed or is due. */
-  public void round() {
+  public synchronized void round() {
     for (Runnable next = news.poll(); next != null; next = news.poll()) {
       next.run();
     }
     observeProcesses();
-    desk.supervise();
+    
     cluster.checkAge();
     cluster.last().ifPresent(this::apply);
     Optional<ClusterSnapshot> snapshot = cluster.snapshot();
     GuestView.Host host = host();
     long definitions = ports.definitions().version();
     markAllDirtyOnChange(host, snapshot, definitions);
-    List<GuestController> due = new ArrayList<>();
+    if (!isRetired) {
+ book.beginRound(new BookedGuests());
+}
+ book.guests().forEach(guest -> controllerOf(guest).markDirty());
+ List<GuestController> due = new ArrayList<>();
     for (GuestController guest : controllers.values()) {
       if (guest.isDue(host.nanos())) {
         due.add(guest);
@@ -437,7 +461,7 @@ public final class GuestScheduler {
         .map(
             it ->
                 "guest %s on host %s may still hold it. That host puts the file back within a minute. If that host is powered off, run: leasehold fenced %s"
-                    .formatted(it.guest().name(), it.run().host(), RestartRules.hostOperand(it)));
+                    .formatted(it.guest().name(), it.run().host(), StartAdvice.hostOperand(it)));
   }
 
   /** Notes that this host may soon stop the guests of a store that is in an outage. */
@@ -497,7 +521,7 @@ public final class GuestScheduler {
     return controllers.values().stream()
         .anyMatch(
             it ->
-                it.inProgress().isStart()
+                it.isStarting()
                     || it.process().filter(GuestProcess::isStarting).isPresent());
   }
 
@@ -575,16 +599,16 @@ public final class GuestScheduler {
         .findFirst();
   }
 
-  /** Returns the host to which this host is moving a guest now. */
+  /** Returns the host to which this host is moving a guest now, even if no record says so. */
   public Optional<String> destinationOf(UUID guest) {
-    return desk.unfinished()
-        .filter(it -> it.uuid.equals(guest))
-        .flatMap(it -> it instanceof Move move ? move.destination().stream() : Stream.empty())
+    return book.ordersOf(guest).stream()
+        .filter(it -> it.hasFate(Attempt.Fate.UNDER_WAY))
+        .map(it -> it.attempt().orElseThrow().host())
         .findFirst();
   }
 
   /** Whether a request is being carried out. */
   public boolean hasJobs() {
-    return desk.isBusy();
+    return book.isBusy();
   }
 }

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.Guest;
 import java.io.IOException;
@@ -52,17 +54,17 @@ public interface GuestStarts {
      * Starts the guest, and gives up when that start hangs. libvirt may still continue it then.
      *
      * @param isRecording whether the guest's record is being updated, for which the start waits
+     * @param isCalledOff whether the start is to be given up at once
      */
-    void run(BooleanSupplier isRecording) throws LibvirtException;
+    void run(BooleanSupplier isRecording, BooleanSupplier isCalledOff) throws LibvirtException;
 
     /**
-     * Whether a person's {@code virsh destroy} has ended the start, after {@link #run} has thrown.
-     * The answer is true only on positive evidence. A destroy that comes before QEMU handles
-     * signals leaves none, and counts as a failed start (docs/spec/libvirt-api.md).
+     * Says what has ended the start, after libvirt has refused it with this error. The answer is
+     * {@code DESTROYED} if the guest's log shows a {@code virsh destroy}, and {@code UNKNOWN} if QEMU
+     * has died without a word, as it does of an early destroy (docs/spec/libvirt-api.md). For any
+     * other failure it is {@code START_FAILED}.
      */
-    default boolean wasDestroyed() {
-      return false;
-    }
+    GuestWatch.Ending endingOf(LibvirtException refusal);
 
     /**
      * Kills the process of a start that libvirt has not answered, because its leases would keep

@@ -16,6 +16,12 @@ public enum GuestState {
   /** The guest has a process and its leases, but its CPUs are stopped. */
   PAUSED,
 
+  /** The guest runs, and a person has asked for its stop. */
+  STOPPING,
+  /** The guest runs, and Leasehold is migrating it to another host. */
+  MIGRATING,
+  /** The guest runs, and is being shut down so that another host starts it. */
+  MOVING_COLD,
   /** The guest was stopped on purpose. */
   STOPPED,
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.ha.placement.FailoverPlan;
 import dev.leasehold.ha.record.FailoverObstacle;
@@ -23,6 +24,7 @@ import java.util.Optional;
  * @param note what this host has noted about the guest on its own disk
  * @param examination what the last {@link Action#EXAMINE} has read from the storage
  * @param turn the guest's place among the starts of this host
+ * @param orders what persons have asked of this host for the guest
  */
 public record GuestView(
     Host host,
@@ -32,7 +34,7 @@ public record GuestView(
     GuestNote note,
     Optional<Examination> examination,
     Progress progress,
-    Turn turn) {
+    Turn turn, Optional<OrderView> orders) {
 
   /**
    * This host.
@@ -45,6 +47,7 @@ public record GuestView(
    * @param isRetired whether the daemon is about to exit
    * @param hasLibvirtAnswered whether libvirt has finished its own autostart
    * @param losses the lockspaces that this host has lost
+   * @param storageDelay by how much slow storage extends the time limits of orders
    */
   public record Host(
       Ports.Settings settings,
@@ -56,7 +59,16 @@ public record GuestView(
       boolean canCallLibvirt,
       boolean isRetired,
       boolean hasLibvirtAnswered,
-      List<StoreLoss> losses) {
+      List<StoreLoss> losses, Duration storageDelay) {
+
+    /**
+     * Whether an examination is too old to decide a start. Its age counts from its end, because on
+     * slow storage the reading itself takes longer than {@link Examination#FRESH}.
+     */
+    boolean isStale(Examination found) {
+      return isOver(found.endedAt(), Examination.FRESH);
+    }
+
 
     /** Whether this host may begin a start now. */
     boolean mayStart() {
@@ -80,16 +92,22 @@ public record GuestView(
    * @param isStarting whether libvirt is still setting it up, or loading its memory
    * @param isRunning whether its CPUs run
    * @param isSuspended whether it is suspended, or being saved
-   * @param hasLeases whether it holds an exclusive lease
+   * @param isPaused whether it is paused, and not only for a moment of a start or a migration
+ * @param migrates whether it is moving to this host or away from it
+ * @param halt why libvirt has halted it
+ * @param leases how many exclusive leases it holds
    * @param written the last record that this daemon has written of it
    */
   public record LocalProcess(
-      RunId id,
-      boolean isStarting,
+      RunId id, String name, boolean isStarting,
       boolean isRunning,
       boolean isSuspended,
-      boolean hasLeases,
-      Optional<GuestRecord> written) {}
+      boolean isPaused, boolean migrates, Optional<Halt> halt, int leases, Optional<GuestRecord> written) {
+
+    boolean hasLeases() {
+      return leases > 0;
+    }
+  }
 
   /**
    * What the guest's controller has done so far.
@@ -200,5 +218,15 @@ public record GuestView(
   /** Returns the last examination; empty if it has read another record than the given one. */
   Optional<Examination> examinationOf(Optional<GuestRecord> examined) {
     return examination.filter(it -> it.record().equals(examined));
+  }
+
+  /** Returns the downtime of the last decision, or a new one if that was about another run. */
+  Downtime downtime(Optional<GuestRecord> lost) {
+    long now = host.nanos();
+    return progress
+        .last()
+        .flatMap(Decision::downtime)
+        .filter(it -> it.lost().isPresent() ? lost.filter(it.lost().get()::isSameRun).isPresent() : lost.isEmpty())
+        .orElseGet(() -> new Downtime(lost, now, now, Optional.empty(), Optional.empty(), false));
   }
 }

@@ -7,226 +7,101 @@ import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.ha.record.Reply;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
-import dev.leasehold.ha.record.RequestOutcome.Code;
-import dev.leasehold.storage.Reason;
-import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.UUID;
 import java.util.concurrent.ConcurrentSkipListMap;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 
+
 /**
- * A request that this daemon has taken, with its {@link Operation}s and its outcomes. Each change
- * is saved until the next boot, so that the job outlives the daemon. Thread-safe.
+ * A request that this daemon has taken, with its {@link Order}s and its outcomes. It decides
+ * nothing. The monitor of the {@link OrderBook} guards it.
  */
 final class Job {
+
   static final String PREFIX = "job-";
-  private static final RecordKind KIND = new RecordKind("job", 1);
 
-  private final RequestDesk desk;
-  private final Request request;
+  private static final RecordKind KIND = new RecordKind("job", 2);
 
-  /** For each host that was tried, whether a migration can connect to it. */
-  private final Map<String, Boolean> connections =
+  final Request request;
+
+  /** All orders, those that have ended included, in the order of their creation. */
+  final List<Order> orders = new ArrayList<>();
+
+  final List<RequestOutcome> outcomes = new ArrayList<>();
+
+  /** The guests whose overdue orders a person has cancelled. */
+  final Set<UUID> withdrawn = new TreeSet<>();
+
+  /** See {@link MovePlanner.Neighbours#connections}. */
+  final Map<String, Boolean> connections =
       new ConcurrentSkipListMap<>(String.CASE_INSENSITIVE_ORDER);
 
-  private final List<Operation> operations = new CopyOnWriteArrayList<>();
-  private volatile boolean isCancelled;
+  /** What each guest's order is doing or waiting for. */
+  final Map<UUID, String> progress = new HashMap<>();
 
-  // This object's monitor guards the following fields.
-  private final List<RequestOutcome> outcomes = new ArrayList<>();
-  private long changedAt;
+  /** When this host has taken the request, by the boot-time clock. */
+  final long takenAt;
 
-  Job(RequestDesk desk, Request request) {
-    this.desk = desk;
+  long changedAt;
+  boolean isCancelled;
+
+  /** Whether the command has its last outcome. An overdue order continues after that. */
+  boolean isFinal;
+
+  Job(Request request, long now) {
     this.request = request;
-    this.changedAt = desk.ports().nanos();
+    this.takenAt = now;
+    this.changedAt = now;
   }
 
-  /** Reads a job that an earlier daemon has saved. Its operations are not running yet. */
-  static Job restore(RequestDesk desk, byte[] saved) throws DamagedRecordException {
+  /** Reads a job that an earlier daemon has saved. */
+  static Job restore(byte[] saved, long now) throws DamagedRecordException {
     Fields fields = KIND.decode(saved);
-    Job job = new Job(desk, Request.of(fields.items("request").getFirst()));
-    job.outcomes.addAll(Reply.of(fields.items("reply").getFirst()).outcomes());
+    Job job = new Job(Request.of(fields.items("request").getFirst()), fields.get("taken", Long::parseLong));
+ job.changedAt = now;
+    Reply reply = Reply.of(fields.items("reply").getFirst());
+    job.outcomes.addAll(reply.outcomes());
+    job.isFinal = reply.isFinal();
     job.isCancelled = fields.get("cancelled", Boolean::parseBoolean);
-    for (Fields item : fields.items("operation")) {
-      Operation operation =
-          item.find("pid").isPresent() && job.request.kind() != Request.Kind.STOP
-              ? Move.restore(job, item)
-              : job.firstOperation().orElseThrow();
-      if (operation instanceof Stop stop) {
-        stop.restore(item);
-      }
-      operation.setPhase(item.get("phase", Operation.Phase::valueOf));
-      job.operations.add(operation);
+    job.withdrawn.addAll(fields.all("withdrawn", UUID::fromString));
+    for (Fields item : fields.items("order")) {
+      job.orders.add(Order.resume(job.request, item, now));
     }
     return job;
   }
 
-  /** Makes the operation with which the request begins; empty if there is nothing to do. */
-  Optional<Operation> firstOperation() {
-    boolean isDryRun = request.has(Request.Flag.DRY_RUN);
-    return switch (request.kind()) {
-      case DRAIN, MOVE -> Optional.of(isDryRun ? new DryRun(this) : new Drain(this));
-      case FETCH, START -> Optional.of(new Start(this));
-      case STOP -> Optional.of(new Stop(this));
-      case FORGET, CHOOSE_FIRMWARE -> Optional.of(new Remedy(this));
-      case PREPARE -> Optional.of(new Preparation(this));
-      case CANCEL -> Optional.empty();
-    };
-  }
-
-  RequestDesk desk() {
-    return desk;
-  }
-
-  Ports ports() {
-    return desk.ports();
-  }
-
-  Request request() {
-    return request;
-  }
-
-  Map<String, Boolean> connections() {
-    return connections;
-  }
-
-  /** Returns all moves, those that have ended included, in the order of their creation. */
-  Stream<Move> moves() {
-    return operations.stream().filter(Move.class::isInstance).map(Move.class::cast);
-  }
-
-  /** Returns the names of the hosts that have lost a guest which this job has moved. */
-  Stream<String> lostOn() {
-    return moves().flatMap(it -> it.lostOn().stream());
-  }
-
-  Stream<Operation> unfinished() {
-    return operations.stream().filter(it -> it.phase() != Operation.Phase.ENDED);
-  }
-
-  boolean isFinished() {
-    return unfinished().findAny().isEmpty();
-  }
-
-  boolean isCancelled() {
-    return isCancelled;
-  }
-
-  synchronized long changedAt() {
-    return changedAt;
-  }
-
-  synchronized Reply reply() {
-    String progress =
-        unfinished()
-            .map(Operation::progress)
-            .filter(it -> !it.isEmpty())
-            .reduce((_, latest) -> latest)
-            .orElse("");
-    return new Reply(request.id(), outcomes, progress, isFinished());
-  }
-
-  /**
-   * Saves a new operation, and then starts its task.
-   *
-   * @throws IOException if it cannot be saved. It is not started then
-   */
-  synchronized void begin(Operation operation) throws IOException {
-    operations.add(operation);
-    try {
-      save();
-    } catch (IOException e) {
-      operations.remove(operation);
-      throw e;
-    }
-    run(operation);
-  }
-
-  /** Starts the task of an operation. */
-  void run(Operation operation) {
-    ports().actions().execute(() -> carryOut(operation));
-  }
-
-  private void carryOut(Operation operation) {
-    try {
-      end(operation, operation.carryOut());
-    } catch (IOException | RuntimeException e) {
-      if (e instanceof RuntimeException bug) {
-        ports().reportBug("the request for guest " + operation.name(), bug);
-      }
-      end(operation, Optional.of(Code.FAULT.of(ports().hostName(), Reason.of(e))));
-    }
-  }
-
-  /**
-   * Saves the next phase of an operation, or fails if that operation must not continue. Within one
-   * phase, an operation continues even if its progress cannot be saved.
-   */
-  synchronized void enter(Operation operation, Operation.Phase next) throws IOException {
-    operation.proceed(operation.progress());
-    if (operation.phase() == next) {
-      saveIfPossible();
-    } else {
-      operation.setPhase(next);
-      save();
-    }
-  }
-
-  /** Gives up the operations that hang before they have changed anything. */
-  synchronized void giveUpHanging() {
-    for (Operation operation : operations) {
-      if (operation.hangs()) {
-        end(operation, Optional.of(Code.HANGS.of(operation.name(), ports().hostName())));
-      }
-    }
-  }
-
-  /** Ends an operation. A daemon that is about to exit leaves it to the next daemon instead. */
-  private synchronized void end(Operation operation, Optional<RequestOutcome> outcome) {
-    if (operation.phase() != Operation.Phase.ENDED && !desk.isRetired()) {
-      operation.setPhase(Operation.Phase.ENDED);
-      operation.release();
-      outcome.ifPresentOrElse(this::add, this::saveIfPossible);
-    }
-  }
-
-  /** Adds an outcome to the reply, and to the log. An outcome that the reply has is dropped. */
-  synchronized void add(RequestOutcome outcome) {
-    if (!outcomes.contains(outcome)) {
-      outcomes.add(outcome);
-      ports().info(outcome.message().replace("\n", "; "));
-    }
-    saveIfPossible();
-  }
-
-  synchronized void cancel() {
-    isCancelled = true;
-    saveIfPossible();
-  }
-
-  private void saveIfPossible() {
-    try {
-      save();
-    } catch (IOException e) {
-      // The next daemon resumes from the phase that was saved last, and finds the step done.
-    }
-  }
-
-  private void save() throws IOException {
-    changedAt = ports().nanos();
-    Fields fields =
+  byte[] encode() {
+    return KIND.encode(
         new Fields()
             .putItems("request", List.of(request.fields()))
             .putItems("reply", List.of(reply().fields()))
-            .put("cancelled", isCancelled)
-            .putItems(
-                "operation",
-                operations.stream().map(it -> it.fields().put("phase", it.phase())).toList());
-    ports().requesting().jobs().replace(PREFIX + request.id(), KIND.encode(fields));
+            .put("taken", takenAt).put("cancelled", isCancelled)
+            .putAll("withdrawn", List.copyOf(withdrawn))
+            .putItems("order", orders.stream().map(Order::fields).toList()));
+  }
+
+  Stream<Order> openOrders() {
+    return orders.stream().filter(it -> it.stage() != Stage.ENDED);
+  }
+
+  boolean hasCancelled(Order order) {
+    return order.isOverdue() ? withdrawn.contains(order.guest()) : isCancelled;
+  }
+
+  Reply reply() {
+    String latest =
+        orders.stream()
+            .filter(it -> !it.isAnswered())
+            .map(it -> progress.getOrDefault(it.guest(), ""))
+            .filter(it -> !it.isEmpty())
+            .reduce((_, later) -> later)
+            .orElse(isFinal ? "" : progress.getOrDefault(Request.ALL_GUESTS, ""));
+    return new Reply(request.id(), outcomes, latest, isFinal);
   }
 }

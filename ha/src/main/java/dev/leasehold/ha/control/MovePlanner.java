@@ -14,67 +14,51 @@ import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Stream;
+import java.util.function.Consumer;
+
 
 /**
  * Collects what a {@link MovePlan} depends on, and waits a while for obstacles that may vanish.
- * Only the task of its operation uses an instance, which blocks on storage and on libvirt.
+ * Only one worker uses an instance, which blocks on storage and on libvirt.
+ *
+ * @param onExamine is told of each guest before calls that may hang on its disks
  */
-record MovePlanner(Operation operation) {
+public record MovePlanner(
+    Ports ports, Request request, Work work, Neighbours neighbours, Consumer<Guest> onExamine) {
+
   /** How long a guest waits until the other hosts have checked it. */
   private static final Duration PENDING = Duration.ofSeconds(15);
 
   /**
-   * Returns the processes that the request is about. They come in the order of a failover, so that
-   * the most important guests get the free memory.
+   * What a plan needs to know of this host's other moves.
+   *
+   * @param moves the other moves of all requests that this host still keeps
+   * @param connections for each host that the request has tried, whether a migration can connect to
+   *     it. The planner adds to this map, which must be thread-safe
    */
-  List<GuestProcess> chosenGuests() {
-    Request request = operation.job.request();
-    RequestDesk desk = operation.job.desk();
-    boolean isDrain = request.kind() == Request.Kind.DRAIN;
-    Comparator<Guest> order =
-        Comparator.comparing((Guest it) -> desk.controllerOf(it.uuid()).record().isEmpty())
-            .thenComparingInt(it -> operation.ports.settings().restarts().rank(it.name()))
-            .thenComparing(Guest::name);
-    return desk.processes().stream()
-        .filter(it -> isDrain || it.guest().uuid().equals(request.subject()))
-        .sorted(Comparator.comparing(GuestProcess::guest, order))
-        .toList();
-  }
+  public record Neighbours(List<Order> moves, Map<String, Boolean> connections) {}
 
   /**
    * Returns a step for each guest, in their order.
    *
+   * @param target the only host that may get the guests
    * @param failed the names of the hosts to which a migration has failed
    * @param failure see {@link MovePlan#next}
    */
   List<MovePlan.Step> plan(
-      List<GuestProcess> guests, Set<String> failed, Optional<MoveCause> failure)
-      throws IOException {
-    return plan(guests, operation.job.request().target(), failed, failure);
-  }
-
-  /** Plans a cold move once more, for the host that was chosen. */
-  MovePlan.Step planAgain(GuestProcess guest, MovePlan.MoveCold move) throws IOException {
-    return plan(List.of(guest), Optional.of(move.host()), Set.of(), Optional.of(move.cause()))
-        .getFirst();
-  }
-
-  private List<MovePlan.Step> plan(
       List<GuestProcess> guests,
       Optional<String> target,
       Set<String> failed,
       Optional<MoveCause> failure)
       throws IOException {
-    long since = operation.ports.nanos();
+    long since = ports.nanos();
     while (true) {
-      ClusterSnapshot snapshot = operation.freshSnapshot();
+      ClusterSnapshot snapshot = work.freshSnapshot();
       FailoverFacts facts = snapshot.liveFacts();
       MovePlan plan = new MovePlan(choices(facts, target, failed), facts, promisedMemory());
       List<MovePlan.Step> steps = new ArrayList<>();
@@ -87,24 +71,33 @@ record MovePlanner(Operation operation) {
           steps.stream()
               .anyMatch(
                   it -> it instanceof MovePlan.Stay stay && (stay.isPending() || isAnyOverdue));
-      if (!isPending || operation.isOver(since, PENDING) || operation.job.isCancelled()) {
+      if (!isPending || work.isOver(since, PENDING)) {
         return steps;
       }
-      operation.proceed("waiting for the other hosts to check the guests");
-      operation.ports.tasks().sleep(Operation.POLL);
+      work.proceed("waiting for the other hosts to check the guests");
+      ports.tasks().sleep(Work.POLL);
     }
+  }
+
+  private GuestMoves moves() {
+    return ports.requesting().moves();
+  }
+
+  void examine(Guest guest) throws IOException {
+    onExamine.accept(guest);
+    work.proceed("examining guest " + guest.name());
   }
 
   private MovePlan.Step stepOf(GuestProcess process, MovePlan plan, Optional<MoveCause> failure)
       throws IOException {
     Guest guest = process.guest();
     // Any look at such a guest's images might hang, and so might its migration.
-    if (operation.ports.daemon().lacksDisks(guest.name())) {
+    if (ports.daemon().lacksDisks(guest.name())) {
       MoveCause cause = MoveCause.Code.DISK_UNAVAILABLE.of(ShellWord.of(guest.name()));
       return new MovePlan.Stay(Optional.empty(), cause, false);
     }
-    operation.examine(guest);
-    Optional<Mobility> mobility = operation.moves().mobility(guest);
+    examine(guest);
+    Optional<Mobility> mobility = moves().mobility(guest);
     return mobility.isPresent()
         ? plan.next(guest, process.memory(), mobility.get(), failure)
         : new MovePlan.Stay(Optional.empty(), MoveCause.Code.PROCESS_GONE.of(), false);
@@ -112,8 +105,7 @@ record MovePlanner(Operation operation) {
 
   private MovePlan.Choices choices(FailoverFacts facts, Optional<String> target, Set<String> failed)
       throws IOException {
-    Request request = operation.job.request();
-    String machine = operation.ports.machine();
+    String machine = ports.machine();
     MovePlan.Way way =
         request.has(Request.Flag.RESTART)
             ? MovePlan.Way.COLD
@@ -126,55 +118,74 @@ record MovePlanner(Operation operation) {
             .toList();
     List<String> unconnected =
         way == MovePlan.Way.COLD ? List.of() : unconnected(target.map(List::of).orElse(takers));
-    return new MovePlan.Choices(machine, target, failed, lostOn(), unconnected, way);
+    return new MovePlan.Choices(machine, target, failed, lostOn(facts), unconnected, way);
   }
 
   /**
-   * Returns the hosts that have lost a guest of any job that this host still keeps. A person can
-   * overrule that for one guest, by naming both the guest and the host.
+   * Returns the hosts that have lost a moved guest. A person can overrule that for one guest, by
+   * naming both the guest and the host.
    */
-  private List<String> lostOn() {
-    Request request = operation.job.request();
-    boolean isOverruled =
-        request.kind() == Request.Kind.MOVE
-            && request.target().isPresent()
-            && !request.has(Request.Flag.HOME);
-    return isOverruled ? List.of() : operation.job.desk().lostOn();
+  private List<String> lostOn(FailoverFacts facts) {
+    if (request.kind() == Request.Kind.MOVE
+        && request.target().isPresent()
+        && !request.has(Request.Flag.HOME)) {
+      return List.of();
+    }
+    return neighbours.moves().stream()
+        .filter(it -> it.hasFate(Attempt.Fate.LOST) || hasJustDied(it, facts))
+        .map(it -> it.attempt().orElseThrow().host())
+        .distinct()
+        .toList();
   }
 
-  /** Returns those hosts to which a migration cannot connect. A job tries each host once. */
+  /** The snapshot may show a death that the driver has not seen yet. */
+  private boolean hasJustDied(Order move, FailoverFacts facts) {
+    return isOfThisRequest(move)
+        && move.hasFate(Attempt.Fate.ARRIVED)
+        && facts.records().stream()
+            .anyMatch(it -> it.uuid().equals(move.guest()) && move.showsDeath(it, ports.machine()));
+  }
+
+  private boolean isOfThisRequest(Order move) {
+    return move.request().id().equals(request.id());
+  }
+
+  /** Returns those hosts to which a migration cannot connect. A request tries each host once. */
   private List<String> unconnected(List<String> hosts) throws IOException {
-    Job job = operation.job;
-    List<String> untried = hosts.stream().filter(it -> !job.connections().containsKey(it)).toList();
+    Map<String, Boolean> connections = neighbours.connections();
+    List<String> untried = hosts.stream().filter(it -> !connections.containsKey(it)).toList();
     if (!untried.isEmpty()) {
-      operation.proceed("trying the connection to " + String.join(", ", untried));
+      work.proceed("trying the connection to " + String.join(", ", untried));
       for (GuestMoves.Connection tried :
-          operation.moves().connect(untried, job.request().kind() == Request.Kind.DRAIN)) {
-        job.connections().put(tried.host(), tried.works());
-        tried.faults().forEach(job::add);
+          moves().connect(untried, request.kind() == Request.Kind.DRAIN)) {
+        connections.put(tried.host(), tried.works());
+        tried.faults().forEach(work::tell);
       }
     }
-    return hosts.stream().filter(it -> !job.connections().getOrDefault(it, false)).toList();
+    return hosts.stream().filter(it -> !connections.getOrDefault(it, false)).toList();
   }
 
   /** Returns for each host name the MiB of the moved guests that no record counts there. */
   private Map<String, Long> promisedMemory() {
     Map<String, Long> promised = new HashMap<>();
-    Stream<Move> unfinished =
-        operation.job.desk().unfinished().filter(Move.class::isInstance).map(Move.class::cast);
-    Stream.concat(operation.job.moves(), unfinished)
-        .distinct()
-        .filter(it -> !it.equals(operation))
-        .forEach(it -> it.addPromisedMemory(promised));
+    for (Order move : neighbours.moves()) {
+      boolean isOpen = move.stage() != Stage.ENDED;
+      move.attempt()
+          .filter(
+              it ->
+                  it.fate() == Attempt.Fate.ARRIVED
+                      ? !it.before().isRecorded() && (isOpen || isOfThisRequest(move))
+                      : isOpen)
+          .ifPresent(it -> promised.merge(it.host(), it.before().memory(), Long::sum));
+    }
     return promised;
   }
 
   /** Warns if a guest could not come back from the host to which it is to migrate. */
   void warnOfNoReturn(Guest guest, String host) {
-    operation
-        .moves()
+    moves()
         .obstacleToReturn(guest.uuid(), host)
-        .map(it -> Code.NO_RETURN.of(guest.name(), host, operation.here(), it))
-        .ifPresent(operation.job::add);
+        .map(it -> Code.NO_RETURN.of(guest.name(), host, ports.hostName(), it))
+        .ifPresent(work::tell);
   }
 }

@@ -20,7 +20,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Decides whether an administrator may override what protects a guest ({@link Remedy}), or may
+ * Decides whether an administrator may override what protects a guest ({@link Overrides}), or may
  * start, fetch or stop a guest that has no process here. <b>No override acts on a guest that runs
  * or may run.</b> The record is all that keeps a second copy of a running guest from starting on a
  * disk whose lease file is missing, or that has another path, and a running guest has newer
@@ -59,17 +59,17 @@ final class OverrideCheck {
   }
 
   /**
-   * Says where the guest of an operation runs or may run; empty if it provably runs nowhere. Blocks
+   * Says where the guest of an order runs or may run; empty if it provably runs nowhere. Blocks
    * on storage.
    */
-  static Optional<String> refusal(Operation operation) throws IOException {
-    long since = operation.ports.nanos();
+  static Optional<String> refusal(Errand errand) throws IOException {
+    long since = errand.ports().nanos();
     while (true) {
       GuestRecord record =
-          operation.readRecord().orElseThrow(() -> new IOException("the guest has no record"));
+          errand.ledger().read().orElseThrow(() -> new IOException("the guest has no record"));
       Optional<String> refusal =
-          new OverrideCheck(operation.ports, record, operation.freshSnapshot()).evaluate();
-      if (refusal.isEmpty() || record.run().end() == End.NONE || operation.isOver(since, RELEASE)) {
+          new OverrideCheck(errand.ports(), record, errand.work().freshSnapshot()).evaluate();
+      if (refusal.isEmpty() || record.run().end() == End.NONE || errand.work().isOver(since, RELEASE)) {
         return refusal;
       }
     }

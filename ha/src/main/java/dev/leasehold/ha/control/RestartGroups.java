@@ -49,7 +49,7 @@ final class RestartGroups {
   }
 
   /** Finds out which guests are not ready. The queue calls this at the beginning of each round. */
-  void update(Collection<GuestController> all, Optional<ClusterSnapshot> cluster) {
+  void update(Collection<? extends StartCandidate> all, Optional<ClusterSnapshot> cluster) {
     RestartPolicy policy = ports.settings().restarts();
     if (policy.groupWait().isZero()) {
       return;
@@ -60,7 +60,7 @@ final class RestartGroups {
       started.clear();
     }
     Map<UUID, Unready> next = new HashMap<>();
-    for (GuestController guest : all) {
+    for (StartCandidate guest : all) {
       if (guest.rank() < policy.first().size()) {
         examine(guest, cluster).ifPresent(it -> next.put(guest.uuid(), it));
       }
@@ -72,7 +72,7 @@ final class RestartGroups {
             .min(Comparator.comparingInt(Unready::rank).thenComparing(Unready::name));
   }
 
-  private Optional<Unready> examine(GuestController guest, Optional<ClusterSnapshot> cluster) {
+  private Optional<Unready> examine(StartCandidate guest, Optional<ClusterSnapshot> cluster) {
     String machine = ports.machine();
     Optional<GuestProcess> here = guest.process().filter(it -> !it.isStarting());
     Optional<GuestRecord> record = guest.record();

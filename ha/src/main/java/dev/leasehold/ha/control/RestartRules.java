@@ -107,7 +107,7 @@ final class RestartRules {
     this.view = view;
     this.host = view.host();
     this.record = record;
-    this.downtime = Downtime.of(view, Optional.of(record));
+    this.downtime = view.downtime(Optional.of(record));
   }
 
   // ---- the handlers ----
@@ -162,7 +162,7 @@ final class RestartRules {
   private Decision inDoubt(Examination found) {
     LeaseEvidence leases = found.leases();
     if (found.arrived().isPresent()) {
-      return asBefore().withAction(found.isStale(host) ? Action.EXAMINE : Action.RECORD_ARRIVAL);
+      return asBefore().withAction(host.isStale(found) ? Action.EXAMINE : Action.RECORD_ARRIVAL);
     }
     if (!leases.liveSuccessors().isEmpty()
         || (leases.hasEndedUnrecorded() && leases.inUse() && record.run().end() == End.NONE)) {
@@ -252,7 +252,7 @@ final class RestartRules {
    */
   static boolean isLeftToItsRecord(GuestView view, GuestRecord run) {
     return view.record()
-        .filter(it -> it.wantsFailover() || it.run().end() == End.ON_PURPOSE)
+        .filter(it -> it.wantsFailover() || it.run().end() == End.ON_PURPOSE || it.isToStop())
         .filter(it -> it.isOf(run.run().machine(), run.run().id()))
         .isPresent();
   }
@@ -304,7 +304,7 @@ final class RestartRules {
             facts.policyOf(record.run().machine()),
             facts.policyOf(view.host().settings().machine()));
     Examination.Policies policies =
-        found.filter(it -> !it.isStale(view.host())).map(Examination::policies).orElse(listed);
+        found.filter(it -> !view.host().isStale(it)).map(Examination::policies).orElse(listed);
     Instant now = view.host().now();
     Veto.Loss fenced = new Veto.Loss(policies.pausedUntil(now).isPresent(), false, true, true);
     return Veto.of(record, fenced, now).isEmpty()
@@ -356,7 +356,7 @@ final class RestartRules {
    * stale.
    */
   private Decision again(Examination found, Decision decision) {
-    return found.isStale(host) && decision.action() == Action.NONE
+    return host.isStale(found) && decision.action() == Action.NONE
         ? decision.withAction(Action.EXAMINE)
         : decision;
   }
@@ -541,14 +541,11 @@ final class RestartRules {
     if (liveness() == Liveness.REPLACED) {
       return blocked(REPLACED_NOT_FENCED, startAdvice());
     }
-    return Decision.of(WAITING_FOR_FENCING, NOT_FENCED, other, hostOperand(record))
+    return Decision.of(WAITING_FOR_FENCING, NOT_FENCED, other, StartAdvice.hostOperand(record))
         .during(downtime.blockedAt(host.nanos(), REPORT_DELAY));
   }
 
-  /** Returns the operand that names a guest's host in {@code leasehold fenced}. */
-  static String hostOperand(GuestRecord record) {
-    return ShellWord.ofHost(record.run().host(), record.run().member().hostId());
-  }
+
 
   /**
    * Holds back a guest whose newest firmware state lies on a live host that has not recorded it.

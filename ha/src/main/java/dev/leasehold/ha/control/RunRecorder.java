@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.ha.record.Wish;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.ha.record.Definition;
@@ -66,8 +67,12 @@ final class RunRecorder {
       Object ofProcess,
       List<RecordedLease> leases,
       boolean hasWatchdog,
-      Optional<Halt> halt,
-      Optional<Departure> departure) {}
+      Optional<Halt> halt, Optional<String> parking, Optional<Wish> wish) {
+
+ Outline with(Optional<Wish> next) {
+ return new Outline(ofProcess, leases, hasWatchdog, halt, parking, next);
+}
+}
 
   /** The facts that go into the guest's record besides the {@link Outline}. */
   record Details(Object ofProcess, Optional<ClusterReader.RecordSettings> settings) {}
@@ -166,16 +171,15 @@ final class RunRecorder {
   /** Compares a process with its record, and writes the record if anything has changed. */
   void follow(GuestProcess process, List<RecordedLease> held) {
     Guest guest = process.guest();
-    Outline outline =
-        new Outline(
+    Optional<Departure> departure = ledger.departure(process.id());
+ Outline outline = new Outline(
             process.outline(),
             held,
             ports.daemon().hasWatchdog(),
-            haltOf(guest),
-            ledger.departure(process.id()));
+            haltOf(guest), departure.flatMap(Departure::parking), departure.map(Departure::wish));
     Details details = new Details(process.details(), cluster.settingsOf(guest.uuid()));
-    long now = ports.nanos();
-    Optional<Compared> alike = compared.filter(it -> it.outline().equals(outline));
+    recordWishAlone(outline);
+ long now = ports.nanos(); Optional<Compared> alike = compared.filter(it -> it.outline().equals(outline));
     boolean isSameRecord = alike.filter(it -> it.record().equals(ledger.record())).isPresent();
     boolean isSettled =
         alike
@@ -213,7 +217,27 @@ final class RunRecorder {
   }
 
   /**
-   * Brings the record of a process up to date, and returns the guest's record after that.
+   * Amends a record that lacks nothing but a change of the wish. A full update looks at the guest's
+   * disks, which may hang, and may be the very reason for a stop.
+   */
+  private void recordWishAlone(Outline outline) {
+    Optional<Compared> last =
+        compared.filter(it -> !it.hasFailed() && !it.outline().equals(outline) && it.outline().with(outline.wish()).equals(outline));
+    if (last.isEmpty() || written.isEmpty() || !written.equals(last.get().record())) {
+      return;
+    }
+    Optional<GuestRecord> next = Optional.of(written.get().with(outline.wish()));
+    try {
+      if (ledger.replace(written.get(), next.get())) {
+        written = next;
+        compared = Optional.of(new Compared(outline, last.get().details(), next, false, false, last.get().at()));
+      }
+    } catch (IOException e) {
+      // The full update follows, and reports the fault.
+    }
+  }
+
+  /** Brings the record of a process up to date, and returns the guest's record after that.
    *
    * @param newDisk see {@link GuestProcess.History#newDisk}
    */
@@ -295,7 +319,7 @@ final class RunRecorder {
     Optional<MembershipView> hosts = cluster.snapshot().map(ClusterSnapshot::hosts);
     return original.run().end() == End.NONE
         && hosts.isPresent()
-        && LeaseEvidence.read(original, hosts.get(), ports.cluster()).inUse();
+        && LeaseReader.read(original, hosts.get(), ports.cluster()).inUse();
   }
 
   /** One update of the record. */
@@ -368,7 +392,7 @@ final class RunRecorder {
       } else if (process.isStarting()
           && own.isEmpty()
           && stored.filter(this::isSurelyLost).isPresent()) {
-        // Starter cannot put the record back once it has given a start up, or if the storage fails.
+        // Restarter cannot put the record back once it has given a start up, or if the storage fails.
         ledger.change(it -> it.withRescue(Optional.of(process.id())));
       }
       Home home = home();
@@ -482,7 +506,21 @@ final class RunRecorder {
           Optional.empty(),
           firmwareVersion(packed),
           home,
-          departure.flatMap(Departure::destination));
+          wish());
+    }
+
+    /**
+     * Returns the wish of the process's order. A start that a person is waiting for keeps its wish
+     * until the guest runs, because that start may still fail.
+     */
+    private Optional<Wish> wish() {
+      boolean isWishedStart =
+          process.isStarting()
+              && !process.migrates()
+              && before
+                  .filter(it -> it.run().end() == End.DRAINED || it.wish().orElse(null) instanceof Wish.Run)
+                  .isPresent();
+      return isWishedStart ? Optional.of(new Wish.Run(ports.hostName())) : departure.map(Departure::wish);
     }
 
     /**

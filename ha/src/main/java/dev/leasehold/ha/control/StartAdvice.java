@@ -30,7 +30,7 @@ public final class StartAdvice {
     boolean mayStillRun = RecordedLeases.mayStillRun(record, liveness);
     if (mayStillRun && liveness == Liveness.DEAD) {
       return "host %s has no watchdog, so the guest may still run there. Once its power is off, run: leasehold fenced %s"
-          .formatted(run.host(), RestartRules.hostOperand(record));
+          .formatted(run.host(), hostOperand(record));
     }
     if (mayStillRun) {
       return "host %s has no watchdog, so the guest may still run there; if that host is off, or has booted since, %s"
@@ -59,8 +59,13 @@ public final class StartAdvice {
             .formatted(name);
   }
 
-  /** Returns how to start a recorded guest on any host, with the checks of {@link Start}. */
+  /** Returns how to start a recorded guest on any host, with the checks of a failover. */
   public static String onAnyHost(String guest) {
     return "start it: leasehold start " + ShellWord.of(guest);
+  }
+
+  /** Returns the operand that names a guest's host in {@code leasehold fenced}. */
+  static String hostOperand(GuestRecord record) {
+    return ShellWord.ofHost(record.run().host(), record.run().member().hostId());
   }
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.ha.record.MemoryCapacity;
+import dev.leasehold.ha.record.Wish;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.ha.record.Definition;
@@ -44,21 +46,42 @@ public final class StartGate {
   private static final Duration FIRMWARE_POLL = Duration.ofMillis(250);
 
   private final Ports ports;
-  private final GuestController controller;
+  private final Driver controller;
+ private final Restarter restarter;
+ private final LeftoverRemoval leftover;
   private final GuestLedger ledger;
   private final RunRecorder runs;
   private final ClusterReader cluster;
   private final DiskOwners owners;
   private final AtomicReference<Optional<String>> refusal = new AtomicReference<>(Optional.empty());
 
-  StartGate(
-      Ports ports,
-      GuestController controller,
+  /** What the gate needs of the guest's controller. No method blocks on shared storage. */
+  public interface Driver {
+
+    /** Says why Leasehold is starting the guest now; empty if it is not. */
+    Optional<StartPurpose> startPurpose();
+
+    /** Whether a person has asked this host to stop the guest. */
+    boolean isStopOrdered();
+
+    /** Returns the MiB that this host has left for the guest. */
+    long room();
+
+    /** Notes the end of the guest's last process now, if the scheduler has not seen it yet. */
+    void catchUpBefore(Guest next);
+
+    /** Notes that a process is the destination of a migration, so that the arrival is reported. */
+    void expectArrival(Guest guest);
+  }
+
+  StartGate(Ports ports, Driver controller, Restarter restarter, LeftoverRemoval leftover,
       GuestLedger ledger,
       RunRecorder runs,
       ClusterReader cluster) {
     this.ports = ports;
     this.controller = controller;
+ this.restarter = restarter;
+ this.leftover = leftover;
     this.ledger = ledger;
     this.runs = runs;
     this.cluster = cluster;
@@ -73,11 +96,11 @@ public final class StartGate {
    * instead. A start that arrives before libvirt's first answer is an autostart.
    */
   public void admit(Guest guest) throws LeaseFailure {
-    controller.leftover().admit(guest);
+    leftover.admit(guest);
     controller.catchUpBefore(guest);
     if (!ports.starts().hasLibvirtAnswered()) {
       AutostartRules.refuseLibvirtsStart(guest, ledger.note());
-    } else if (controller.inProgress() != Action.AUTOSTART) {
+    } else if (!startsFor(StartPurpose.AUTOSTART)) {
       // A person or a failover has taken charge of the guest.
       ledger.change(it -> it.withAutostart(Optional.empty()));
     }
@@ -87,7 +110,33 @@ public final class StartGate {
   private boolean isUnattended() {
     return ledger.note().restart().isPresent()
         || ledger.note().autostart().isPresent()
-        || controller.inProgress() == Action.START_AFTER_OUTAGE;
+        || startsFor(StartPurpose.AFTER_OUTAGE);
+  }
+
+  private boolean startsFor(StartPurpose purpose) {
+    return controller.startPurpose().equals(Optional.of(purpose));
+  }
+
+  /** Refuses a start by Leasehold that a stop has overtaken, before the guest can write. */
+  private void requireNoStop(Guest guest) throws LeaseFailure {
+    if (controller.startPurpose().isPresent() && controller.isStopOrdered()) {
+      throw noted(LeaseFailure.unavailable("guest %s is being stopped by \"leasehold stop\"".formatted(guest.name())));
+    }
+  }
+
+  /**
+   * Refuses a migration by Leasehold for which this host has no room. Its source has planned by this
+   * host's offer, and other hosts may have planned by the same offer.
+   */
+  private void requireRoom(Guest guest, GuestProcess process, Optional<GuestRecord> last) throws LeaseFailure {
+    if (last.flatMap(GuestRecord::wish).orElse(null) instanceof Wish.Migrate wish
+        && !wish.mayOvercommit()
+        && wish.host().equalsIgnoreCase(ports.hostName())) {
+      refuseFor(
+          new MemoryCapacity(controller.room(), List.of())
+              .lacks(process.memory(), Optional.empty())
+              .map(it -> "host %s has no room for guest %s: %s".formatted(ports.hostName(), guest.name(), it.cause())));
+    }
   }
 
   /**
@@ -221,8 +270,10 @@ public final class StartGate {
       // Like a boot, a revert uses this host's firmware files at once, even if it stays paused.
       runs.markStartChecked(guest.pid(), links);
     }
-    if (process.copiesStorage()) {
-      owners.checkStart(process, last);
+    if (process.isArriving()) {
+ requireRoom(guest, process, last);
+}
+ if (process.copiesStorage()) { owners.checkStart(process, last);
     }
   }
 
@@ -325,13 +376,14 @@ public final class StartGate {
    * already, but reads its state only when QEMU tells it to.
    */
   public void beforeExec(Guest guest, GuestProcess process) throws LeaseFailure {
+ requireNoStop(guest);
     if (ledger.note().restart().isPresent()) {
       requireNextVersions(guest);
     }
     // A restart installs the state before it calls libvirt. Once that restart is given up, the
     // files may be removed, and the record may get newer state.
     boolean isInstalled =
-        ledger.note().restart().isPresent() && controller.starter().awaitsRestart();
+        ledger.note().restart().isPresent() && restarter.awaitsRestart();
     if (process.hasFirmware() && !isInstalled) {
       try {
         installFirmware(guest, process);

@@ -21,9 +21,9 @@ import java.util.UUID;
 import java.util.function.Predicate;
 
 /**
- * Keeps the order and the memory of one host's starts. In each round the scheduler shows it the
+ * Keeps the order and the memory of all starts that Leasehold makes on one host, whatever their {@link StartPurpose} is. In each round the scheduler shows it the
  * guests in the order of {@code restart_first}: it asks for a guest's {@link GuestView.Turn}, and
- * tells the queue what was decided. Only the scheduler's task uses this class.
+ * tells the queue what was decided. The scheduler's monitor guards this class.
  */
 final class StartQueue {
   /**
@@ -39,14 +39,14 @@ final class StartQueue {
   private static final Duration ROUTINE = Duration.ofSeconds(3);
 
   private final Ports ports;
-  private final Collection<GuestController> all;
+  private final Collection<? extends StartCandidate> all;
   private final RestartGroups groups;
   private final Map<Member, Long> fencingAskedAt = new HashMap<>();
 
   private Optional<Start> lastStart = Optional.empty();
 
   // The following fields describe the present round.
-  private final List<GuestController> starting = new ArrayList<>();
+  private final List<StartCandidate> starting = new ArrayList<>();
   private final Set<UUID> waiting = new HashSet<>();
   private final Set<UUID> passed = new HashSet<>();
 
@@ -56,7 +56,7 @@ final class StartQueue {
   /** The plans with and without the {@link #held} guests, once a guest has needed them. */
   private final Map<Boolean, FailoverPlan> plans = new HashMap<>();
 
-  private Optional<GuestController> firstPending = Optional.empty();
+  private Optional<StartCandidate> firstPending = Optional.empty();
   private boolean isRoomAwaited;
 
   /** The MiB that this host has left for guests; empty until a guest asks for its turn. */
@@ -69,7 +69,7 @@ final class StartQueue {
    *
    * @param all a live view of all controllers of this host
    */
-  StartQueue(Ports ports, Collection<GuestController> all) {
+  StartQueue(Ports ports, Collection<? extends StartCandidate> all) {
     this.ports = ports;
     this.all = all;
     this.groups = new RestartGroups(ports);
@@ -81,25 +81,25 @@ final class StartQueue {
    * @param due the controllers that decide in this round, which must include those of all guests
    *     that wait for a start
    */
-  void beginRound(List<GuestController> due, Optional<ClusterSnapshot> cluster) {
+  void beginRound(List<? extends StartCandidate> due, Optional<ClusterSnapshot> cluster) {
     groups.update(all, cluster);
     left = Optional.empty();
     starting.stream()
-        .filter(GuestController::hasProcess)
+        .filter(it -> it.process().isPresent())
         .forEach(it -> lastStart = Optional.of(new Start(it.name(), ports.nanos())));
     starting.clear();
     waiting.clear();
     passed.clear();
     held.clear();
     plans.clear();
-    for (GuestController guest : due) {
-      if (guest.inProgress().isStart()) {
+    for (StartCandidate guest : due) {
+      if (guest.isStarting()) {
         starting.add(guest);
       }
       Optional<Downtime> downtime = guest.decision().flatMap(Decision::downtime);
       if (downtime.isPresent()) {
         waiting.add(guest.uuid());
-        if (downtime.get().blockedSince().isPresent() || guest.inProgress().isStart()) {
+        if (downtime.get().blockedSince().isPresent() || guest.isStarting()) {
           passed.add(guest.uuid());
         }
       }
@@ -116,7 +116,7 @@ final class StartQueue {
   /**
    * Returns the turn of a guest, after all earlier guests of this round have been {@link #decided}.
    */
-  GuestView.Turn turnOf(GuestController guest, Optional<ClusterSnapshot> cluster) {
+  GuestView.Turn turnOf(StartCandidate guest, Optional<ClusterSnapshot> cluster) {
     Optional<GuestRecord> record =
         guest.record().filter(it -> cluster.isPresent() && it.wantsFailover());
     boolean seemsLost =
@@ -124,11 +124,11 @@ final class StartQueue {
             .filter(it -> RecordedLeases.seemsLost(it, cluster.orElseThrow().hosts()))
             .isPresent();
     Optional<Member> overdue = record.flatMap(it -> cluster.orElseThrow().overdueOwner(it));
-    if (!seemsLost && overdue.isEmpty() && !guest.isStartPending()) {
+    if (!seemsLost && overdue.isEmpty() && !guest.isStartPending() && !guest.isStartRequested()) {
       return GuestView.Turn.NONE;
     }
-    long room = left.orElseGet(this::room);
-    left = Optional.of(room);
+    left = Optional.of(left.orElseGet(this::room));
+ long room = left.get() + guest.reservedMemory();
     Optional<FailoverPlan> placement =
         record
             .filter(_ -> seemsLost && waiting.contains(guest.uuid()))
@@ -140,10 +140,10 @@ final class StartQueue {
         !starting.isEmpty(),
         starting.size() < MAX_CONCURRENT_STARTS
             && !isRoomAwaited
-            && (seemsLost || !guest.lacksStorage()),
+            && (seemsLost || guest.isStartRequested() || !guest.lacksStorage()),
         firstPending
             .filter(it -> it.rank() < guest.rank())
-            .map(GuestController::name)
+            .map(StartCandidate::name)
             .or(() -> delayedBy(guest)),
         groups.awaitedBy(guest.rank()),
         placement.filter(it -> it.takesReservedRoom(record.orElseThrow(), room, waits)).isPresent(),
@@ -155,13 +155,13 @@ final class StartQueue {
   /**
    * Notes the decision about a guest.
    *
-   * @param hasBegun whether the controller has begun the action of that decision
+   * @param hasBegun whether the controller has begun the action of that decision, or a requested start
    */
-  void decided(GuestController guest, GuestView view, Decision decision, boolean hasBegun) {
-    if (hasBegun && decision.action().isStart()) {
+  void decided(StartCandidate guest, GuestView view, Decision decision, boolean hasBegun) {
+    if (hasBegun && guest.isStarting()) {
       starting.add(guest);
       passed.add(guest.uuid());
-      left = left.map(it -> it - guest.memory());
+      left = Optional.empty();
     }
     if (decision.reason() == GuestReason.GROUP_NOT_READY) {
       groups.holdsUp();
@@ -196,7 +196,7 @@ final class StartQueue {
   }
 
   /** Names the guest after whose start libvirt's {@code auto_start_delay} has yet to pass. */
-  private Optional<String> delayedBy(GuestController guest) {
+  private Optional<String> delayedBy(StartCandidate guest) {
     Duration delay = ports.settings().autostartDelay();
     if (!delay.isPositive() || !guest.startsAtBoot()) {
       return Optional.empty();
@@ -207,8 +207,8 @@ final class StartQueue {
     return lastStart.filter(it -> ports.nanos() - it.endedAt() < delay.toNanos()).map(Start::guest);
   }
 
-  private long room() {
-    long committed = all.stream().mapToLong(GuestController::committedMemory).sum();
+  /** Returns the MiB that no guest has, is being started with, or is about to come back to. */
+ long room() { long committed = all.stream().mapToLong(StartCandidate::reservedMemory).sum();
     long installed = ports.processes().installedMemory();
     return MemoryCapacity.of(ports.settings().restarts(), installed, committed).memory();
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.ha.record.Wish;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
@@ -150,7 +151,7 @@ final class StopRecorder {
         && record.run().end() != End.MIGRATED
         && ports.definitions().find(ledger.uuid(), record.guest().name()).isPresent()
         && hosts.isPresent()
-        && !LeaseEvidence.read(record, hosts.get(), ports.cluster()).inUse();
+        && !LeaseReader.read(record, hosts.get(), ports.cluster()).inUse();
   }
 
   /**
@@ -270,7 +271,9 @@ final class StopRecorder {
       if (!ledger.amend(known, next.record(), next.archive())) {
         return false;
       }
-      ofRun.ifPresent(it -> report(known, it.cause()));
+      if (ofRun.filter(it -> it.cause() == GuestNote.Cause.CRASHED).isPresent()) {
+ reportCrash(known, next.record());
+}
     }
     Inputs used = new Inputs(next.record(), isOver(next.record(), hosts), ending, read);
     compared = Optional.of(new Compared(used, files, copies));
@@ -279,13 +282,13 @@ final class StopRecorder {
 
   // ---- the end ----
 
-  /** Whether a record lacks the end of its run, or the cause which libvirt has named late. */
+  /** Whether a record lacks the end of its run, or the cause which libvirt has named late. After an attempt to restart the guest, an unknown end is that of the attempt. */
   private boolean isNews(GuestNote.Ending ending, GuestRecord record) {
     End recorded = record.run().end();
     End noted = ending.cause().end();
     return record.isOf(ports.settings().machine(), ending.run())
         && (recorded == End.NONE
-            || (recorded == End.UNKNOWN && noted != End.NONE && noted != End.UNKNOWN));
+            || (recorded == End.UNKNOWN && !record.hasRestartAttempt() && noted != End.NONE && noted != End.UNKNOWN));
   }
 
   /** Returns the record with the end of its run. Forged leases then cannot restart the guest. */
@@ -294,18 +297,37 @@ final class StopRecorder {
     if (end == End.NONE) {
       return record;
     }
+    Optional<Wish> wish = standingWish(record);
+    // A destroy by a person wins against a cold move. Any other end is the one that it waits for.
+    boolean isColdMove =
+        wish.orElse(null) instanceof Wish.MoveCold
+            && record.destination().isPresent()
+            && end != End.MIGRATED
+            && ending.cause() != GuestNote.Cause.DESTROYED;
+    if (wish.orElse(null) instanceof Wish.Stop && end != End.MIGRATED) {
+      end = End.ON_PURPOSE;
+    }
     if (end == End.ON_PURPOSE || end == End.UNKNOWN) {
-      // The record of a move that was given up may still name its destination. Only after a boot
-      // does this host not know better.
-      boolean isColdMove =
-          record.destination().isPresent()
-              && (ledger.departure(record.run().id()).isPresent()
-                  || !ports.cluster().member().equals(Optional.of(record.run().member())));
-      return afterPivot(record, runs, ports).ended(isColdMove ? End.DRAINED : end);
+      GuestRecord ended = afterPivot(record, runs, ports).ended(isColdMove ? End.DRAINED : end);
+      return ending.cause() == GuestNote.Cause.START_FAILED
+          ? ended.with(record.wish().filter(Wish.Run.class::isInstance))
+          : ended;
     }
     // While the lease store was unavailable, the guest may have stopped using a recorded disk.
     boolean isStale = ending.disks().filter(it -> !it.equals(record.guest().disks())).isPresent();
-    return (isStale ? record.withdrawn() : record).ended(end);
+    GuestRecord ended = (isStale ? record.withdrawn() : record).ended(isColdMove ? End.DRAINED : end);
+    return record.wish().orElse(null) instanceof Wish.Run && end == End.CRASHED ? ended.with(record.wish()) : ended;
+  }
+
+  /**
+   * Returns the wish for a run of this host. The record may have a wish that was withdrawn since,
+   * or lack a new one. Only after a boot does this host not know better.
+   */
+  private Optional<Wish> standingWish(GuestRecord record) {
+    Optional<Wish> ofOrder = ledger.departure(record.run().id()).map(Departure::wish);
+    return ofOrder.isPresent() || ports.cluster().member().equals(Optional.of(record.run().member()))
+        ? ofOrder
+        : record.wish();
   }
 
   /**
@@ -320,25 +342,21 @@ final class StopRecorder {
         : record;
   }
 
-  private void report(GuestRecord record, GuestNote.Cause cause) {
-    String name = record.guest().name();
-    String host = ports.settings().name();
-    String start = StartAdvice.afterEnd(record);
-    if (cause == GuestNote.Cause.CRASHED) {
-      String outcome =
-          record.guest().wantsRestart()
-              ? "it has HA, and is restarted"
-              : "it is not restarted, because it has no HA or was suspended; " + start;
-      ports
-          .daemon()
-          .report(
-              GuestEvent.of(
-                  GuestEvent.Kind.CRASHED,
-                  record.uuid(),
-                  name,
-                  "the QEMU of guest %s has crashed or was killed on host %s; %s"
-                      .formatted(name, host, outcome)));
+  private void reportCrash(GuestRecord running, GuestRecord ended) {
+    String name = running.guest().name();
+    String outcome;
+    if (ended.run().end() == End.ON_PURPOSE && standingWish(running).isPresent()) {
+      outcome = "it stays off, because it was being stopped";
+    } else if (ended.run().end() == End.DRAINED) {
+      outcome = "it was being shut down for a cold move, which continues";
+    } else if (running.guest().wantsRestart()) {
+      outcome = "it has HA, and is restarted";
+    } else {
+      outcome = "it is not restarted, because it has no HA or was suspended; " + StartAdvice.afterEnd(running);
     }
+    String message =
+        "the QEMU of guest %s has crashed or was killed on host %s; %s".formatted(name, ports.hostName(), outcome);
+    ports.daemon().report(GuestEvent.of(GuestEvent.Kind.CRASHED, running.uuid(), name, message));
   }
 
   // ---- the firmware state ----
@@ -366,7 +384,7 @@ final class StopRecorder {
       return record;
     }
     MembershipView known = hosts.orElseThrow(() -> new IOException("the hosts have not been read"));
-    return LeaseEvidence.read(record, known, ports.cluster()).coversAll(record)
+    return LeaseReader.read(record, known, ports.cluster()).coversAll(record)
         ? record.with(recorded.newestAt(writer.get().since()))
         : record;
   }

@@ -305,7 +305,7 @@ public record GuestStarter(
     }
 
     @Override
-    public void run(BooleanSupplier isRecording) throws LibvirtException {
+    public void run(BooleanSupplier isRecording, BooleanSupplier isCalledOff) throws LibvirtException {
       StartDeadline deadline =
           new StartDeadline(
               starter.engine.clock()::bootNanos,
@@ -313,12 +313,15 @@ public record GuestStarter(
                   isRecording.getAsBoolean()
                       || starter.holdersOf(record).anyMatch(HolderSnapshot::commandActive),
               () -> starter.usedTicks(record));
-      launch.call().run(() -> starter.isCancelled.getAsBoolean() || deadline.pollForHang());
+      launch.call().run(() -> starter.isCancelled.getAsBoolean() || isCalledOff.getAsBoolean() || deadline.pollForHang());
     }
 
     @Override
-    public boolean wasDestroyed() {
-      return logShowsDestroy.getAsBoolean();
+    public GuestWatch.Ending endingOf(LibvirtException refusal) {
+      if (logShowsDestroy.getAsBoolean()) {
+        return GuestWatch.Ending.DESTROYED;
+      }
+      return GuestLog.isSilentExit(refusal.message()) ? GuestWatch.Ending.UNKNOWN : GuestWatch.Ending.START_FAILED;
     }
 
     @Override

@@ -29,8 +29,7 @@ import java.util.stream.Stream;
  * @param starter the host that is trying to start the guest, or that has died in that attempt
  * @param firmware the run that has written the guest's UEFI variables and TPM state; empty if the
  *     guest has never had either, or if the record does not name that run
- * @param destination the name of the host that is to start the guest, because this run is shut down
- *     for a cold move. It is recorded before the shutdown, so the move survives the guest's host
+ * @param wish what a person has asked for this run, and has not got yet
  */
 public record GuestRecord(
     Traits guest,
@@ -41,7 +40,7 @@ public record GuestRecord(
     Optional<Member> starter,
     Optional<FirmwareVersion> firmware,
     Home home,
-    Optional<String> destination) {
+    Optional<Wish> wish) {
 
   /** The most restarts of one guest within an hour. */
   public static final int MAX_RESTARTS = 3;
@@ -286,8 +285,7 @@ public record GuestRecord(
   }
 
   /**
-   * Returns the record of a run that no host has tried to restart, and that is not being moved
-   * cold.
+   * Returns the record of a run that no host has tried to restart, and for which there is no wish.
    */
   private static GuestRecord ofRun(
       Traits guest,
@@ -363,12 +361,27 @@ public record GuestRecord(
 
   /** Whether the guest is to be restarted if its leases say that it is lost. */
   public boolean wantsFailover() {
-    return run.end() == End.DRAINED || (guest.wantsRestart() && run.end() != End.ON_PURPOSE);
+    return run.end() == End.DRAINED || (guest.wantsRestart() && run.end() != End.ON_PURPOSE && !isToStop());
   }
 
-  /** This record after the guest's process has ended in the given way. */
+  /** Whether a person has asked for a stop, which is not recorded as done yet. */
+  public boolean isToStop() {
+    return wish.filter(Wish.Stop.class::isInstance).isPresent();
+  }
+
+  /** Returns the host that is to start the guest, because this run is shut down for a cold move. */
+  public Optional<String> destination() {
+    return wish.orElse(null) instanceof Wish.MoveCold move ? Optional.of(move.host()) : Optional.empty();
+  }
+
+  /** Returns this record with another wish, or with none. */
+  public GuestRecord with(Optional<Wish> next) {
+    return new GuestRecord(guest, run, leases, restarts, hasRestartAttempt, starter, firmware, home, next);
+  }
+
+  /** Returns this record after the end of its run. Only the wish of a cold move outlasts that. */
   public GuestRecord ended(End end) {
-    return withRun(end, Optional.empty());
+    return withRun(end, Optional.empty()).with(end == End.DRAINED ? wish : Optional.empty());
   }
 
   /**
@@ -394,7 +407,7 @@ public record GuestRecord(
             halt,
             run.isArrival());
     return new GuestRecord(
-        guest, next, leases, restarts, hasRestartAttempt, starter, firmware, home, destination);
+        guest, next, leases, restarts, hasRestartAttempt, starter, firmware, home, wish);
   }
 
   /**
@@ -423,7 +436,7 @@ public record GuestRecord(
   /** Returns this record with other traits. */
   public GuestRecord with(Traits traits) {
     return new GuestRecord(
-        traits, run, leases, restarts, hasRestartAttempt, starter, firmware, home, destination);
+        traits, run, leases, restarts, hasRestartAttempt, starter, firmware, home, wish);
   }
 
   /** Returns the definitions that Leasehold has left on other hosts. */
@@ -480,8 +493,7 @@ public record GuestRecord(
         hasRestartAttempt,
         starter,
         Optional.of(version),
-        home,
-        destination);
+        home, wish);
   }
 
   /**
@@ -492,7 +504,7 @@ public record GuestRecord(
    */
   public GuestRecord attempted(
       List<RecordedLease> present, List<CountedRestart> counted, Optional<Member> by) {
-    return new GuestRecord(guest, run, present, counted, true, by, firmware, home, destination);
+    return new GuestRecord(guest, run, present, counted, true, by, firmware, home, wish);
   }
 
   /**
@@ -549,13 +561,13 @@ public record GuestRecord(
     List<RecordedLease> remaining =
         leases.stream().filter(it -> disks.contains(it.disk())).toList();
     return new GuestRecord(
-        edited, run, remaining, restarts, hasRestartAttempt, starter, firmware, home, destination);
+        edited, run, remaining, restarts, hasRestartAttempt, starter, firmware, home, wish);
   }
 
   /** Returns this record with other leases. */
   public GuestRecord withLeases(List<RecordedLease> next) {
     return new GuestRecord(
-        guest, run, next, restarts, hasRestartAttempt, starter, firmware, home, destination);
+        guest, run, next, restarts, hasRestartAttempt, starter, firmware, home, wish);
   }
 
   /** Returns this record without the leases of the images with these paths. */

@@ -92,7 +92,7 @@ final class RecordFormat {
             .put("tried", record.hasRestartAttempt());
     guest.definition().putInto(head);
     record.home().putInto(head);
-    record.destination().ifPresent(host -> head.put("destination", host));
+    record.wish().ifPresent(wish -> Wish.put(head, wish));
     record.starter().ifPresent(starter -> head.put("starter", text(starter)));
     return head.putItems(
         "firmware", record.firmware().map(FirmwareVersion::fields).stream().toList());
@@ -145,7 +145,7 @@ final class RecordFormat {
         head.find("starter", RecordFormat::member),
         firmwareIn(head),
         Home.of(head),
-        head.find("destination"));
+        Wish.in(head));
   }
 
   private static Optional<FirmwareVersion> firmwareIn(Fields head) throws DamagedRecordException {

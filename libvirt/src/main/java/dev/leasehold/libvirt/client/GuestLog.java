@@ -72,6 +72,20 @@ public record GuestLog(Optional<DomainState> reason, Optional<Sender> signal) {
     return () -> showsDestroyAfter(earlier, read(guest), daemonPidFile());
   }
 
+  /**
+   * Whether libvirt's error for a start says that QEMU has exited before its monitor was connected,
+   * and quotes no error of QEMU. Only a signal does that, and nothing tells who has sent it.
+   */
+  public static boolean isSilentExit(String error) {
+    String exited = "process exited while connecting to monitor";
+    int at = error.indexOf(exited);
+    return at >= 0
+        && error
+            .substring(at + exited.length())
+            .lines()
+            .allMatch(line -> line.matches("[: ]*|.*(warning:|info:|char device redirected to).*"));
+  }
+
   /** Whether a log's last process was destroyed, and is not the one with the given first line. */
   static boolean showsDestroyAfter(String earlierStart, String text, Optional<PidFile> daemon) {
     String start = lastStartLine(text);

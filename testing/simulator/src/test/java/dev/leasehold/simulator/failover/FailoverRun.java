@@ -60,6 +60,8 @@ public final class FailoverRun implements World.Driver {
   /** How likely a fault follows at once when a host begins something. */
   private double ambushChance;
 
+ private boolean isRecovering;
+
   /**
    * What became of one seed.
    *
@@ -257,7 +259,11 @@ public final class FailoverRun implements World.Driver {
   }
 
   @Override
-  public boolean failsToStart() {
+ public long shutdownTime(Vm guest) {
+ return dice.pick(List.of(3, 3, 3, 60, 360, 100_000)) * SECOND;
+}
+
+ @Override public boolean failsToStart() {
     return dice.chance(ambushChance / 2);
   }
 
@@ -317,7 +323,13 @@ public final class FailoverRun implements World.Driver {
                           .receive(running.get(), isPersistent, SimLibvirt.MigrationStep.END)));
     } else {
       writeFirmware(guest); // A guest changes its TPM in the last moment of a shutdown.
-      running.get().end(choice < 9 ? End.ON_PURPOSE : End.CRASHED);
+      Optional<SimDaemon> own = running.get().host().daemon();
+      if (makesRequests && choice == 8 && own.isPresent()) {
+        guest.wishes().isOverruled();
+        own.get().libvirt().destroy(running.get(), true);
+      } else {
+        running.get().end(choice < 9 ? End.ON_PURPOSE : End.CRASHED);
+      }
       if (choice == 5) {
         somewhere.ifPresent(daemon -> startByHand(daemon, guest));
       }
@@ -333,8 +345,16 @@ public final class FailoverRun implements World.Driver {
         dice.pick(List.of(Set.of(), Set.of(Request.Flag.COLD), Set.of(Request.Flag.RESTART)));
     Optional<String> target =
         Optional.of(other.toString()).filter(_ -> !other.equals(own) && dice.chance(0.3));
-    int choice = dice.below(10);
-    if (choice < 3) {
+    if (dice.chance(0.5)) {
+      // Another administrator wants something else, of the same guest or of the same memory.
+      Vm next = dice.chance(0.7) ? guest : dice.pick(guests);
+      scheduler.after(dice.between(0, dice.pick(List.of(1, 5, 30)) * SECOND), () -> requestUnlessOver(next));
+    }
+    int choice = dice.below(13);
+    if (choice == 10) {
+      world.log(own, "leasehold stop --cancel " + guest);
+      var _ = commands.ask(own, Request.Kind.CANCEL, guest.uuid(), Optional.empty(), Set.of());
+    } else if (choice < 3) {
       world.log(own, "leasehold drain " + way + " " + target);
       var _ = commands.drain(own, target, way);
       scheduler.after(dice.between(5, 120) * SECOND, () -> endDrain(own));
@@ -342,8 +362,7 @@ public final class FailoverRun implements World.Driver {
       commands.cancelLast();
     } else if (choice == 4) {
       commands.replayAll();
-    } else if (choice == 5) {
-      world.log(own, "leasehold stop " + guest);
+    } else if (choice == 5 || (choice > 10 && guest.running().isPresent())) { world.log(own, "leasehold stop " + guest);
       var _ =
           commands.ask(
               own,
@@ -361,7 +380,13 @@ public final class FailoverRun implements World.Driver {
     }
   }
 
-  private void endDrain(FailoverHost host) {
+  private void requestUnlessOver(Vm guest) {
+ if (!isRecovering) {
+ request(guest);
+}
+}
+
+ private void endDrain(FailoverHost host) {
     world.log(host, "leasehold drain --end");
     world.records().change(host.machine(), it -> it.withDrained(false));
   }
@@ -379,6 +404,7 @@ public final class FailoverRun implements World.Driver {
         guest.lastRun().map(Qemu::host).filter(it -> it.daemon().isPresent());
     if (lastHost.isPresent()) {
       world.count("undefine");
+ guest.wishes().isOverruled();
       lastHost.get().log("virsh undefine " + guest);
       lastHost.get().files().undefine(guest.uuid());
       lastHost.get().files().removeFirmware(guest);
@@ -413,6 +439,7 @@ public final class FailoverRun implements World.Driver {
   }
 
   private void recover() {
+ isRecovering = true;
     ambushChance = 0;
     world.faults().rates(DiskFaults.Rates.HEALTHY);
     pass(2);
@@ -425,12 +452,12 @@ public final class FailoverRun implements World.Driver {
     pass((int) timing.hostDead(0).toSeconds() + 100);
     for (int second = 0;
         second < RECOVERY_SECONDS + (isSlow ? SLOW_TIMEOUTS * timing.ioTimeout() : 0)
-            && (missing().isPresent()
-                || guests.stream().anyMatch(it -> it.hostWithLeftover().isPresent()));
+            && (missing().isPresent() || unfulfilled().isPresent() || guests.stream().anyMatch(it -> it.hostWithLeftover().isPresent()));
         second += 20) {
       pass(20);
     }
-    missing().ifPresent(guest -> scheduler.fail("stays-down", guest.describe()));
+    unfulfilled().ifPresent(guest -> scheduler.fail("unfulfilled", "%s of %s has no alarm: %s".formatted(guest.wishes(), guest, guest.stored().map(SharedRecords::brief))));
+ missing().ifPresent(guest -> scheduler.fail("stays-down", guest.describe()));
     for (Vm guest : guests) {
       guest
           .hostWithLeftover()
@@ -442,7 +469,11 @@ public final class FailoverRun implements World.Driver {
     }
   }
 
-  private Optional<Vm> missing() {
+  private Optional<Vm> unfulfilled() {
+ return guests.stream().filter(it -> it.wishes().isSilentlyUnfulfilled()).findFirst();
+}
+
+ private Optional<Vm> missing() {
     return guests.stream()
         .filter(guest -> guest.isDown() && !guest.awaitsPerson() && excuse(guest).isEmpty())
         .findFirst();

@@ -496,7 +496,11 @@ public final class Scenario implements World.Driver {
         await(host, () -> libvirt.startByHand(defined.get()));
       }
       case "create" -> await(host, () -> libvirt.startByHand(usual));
-      case "shutdown", "destroy" -> running.get().end(End.ON_PURPOSE);
+      case "shutdown" -> running.get().end(End.ON_PURPOSE);
+ case "destroy" -> {
+ guest.wishes().isOverruled();
+ libvirt.destroy(libvirt.processOf(guest.uuid()).orElseThrow(), !operands.contains("early"));
+}
       case "suspend" -> running.get().enter(Qemu.Phase.SUSPENDED);
       case "resume" -> libvirt.resume(running.get());
       case "detach-disk" -> await(host, () -> libvirt.detachDisks(running.get()));
@@ -596,8 +600,11 @@ public final class Scenario implements World.Driver {
     }
     UUID uuid = guest.get().uuid();
     Optional<FailoverHost> running = guest.get().running().map(Qemu::host);
-    var _ =
-        switch (command) {
+    if (operands.contains("--cancel")) {
+ var _ = commands.ask(running.orElse(host), Request.Kind.CANCEL, uuid, Optional.empty(), Set.of());
+ return;
+}
+ var _ = switch (command) {
           case "start" ->
               commands.ask(named.orElse(host), Request.Kind.START, uuid, Optional.empty(), flags);
           case "stop" ->

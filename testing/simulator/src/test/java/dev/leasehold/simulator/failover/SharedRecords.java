@@ -329,7 +329,7 @@ final class SharedRecords implements GuestRecords {
   }
 
   static String brief(GuestRecord record) {
-    return "%s of %s pid %d, end %s, versions %s, tried %s, starter %s, firmware %s"
+    return "%s of %s pid %d, end %s, versions %s, tried %s, starter %s, firmware %s, wish %s"
         .formatted(
             record.guest().name(),
             record.run().member(),
@@ -341,6 +341,4 @@ final class SharedRecords implements GuestRecords {
             record
                 .firmware()
                 .map(it -> it.host() + " pid " + it.run().pid() + (it.isFinal() ? " final" : ""))
-                .orElse("none"));
-  }
-}
+                .orElse("none"), record.wish().map(Object::toString).orElse("none")); } }

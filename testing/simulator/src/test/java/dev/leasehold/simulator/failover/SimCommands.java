@@ -35,6 +35,7 @@ final class SimCommands {
         addressee.map(
             it -> new Request(new UUID(2, made.size()), it, kind, subject, target, flags));
     request.ifPresent(made::add);
+ request.ifPresent(it -> world.guests().forEach(guest -> guest.wishes().isAsked(it)));
     request.ifPresent(this::submit);
     return request;
   }
@@ -87,6 +88,16 @@ final class SimCommands {
         .filter(it -> it.kind() == kind && it.subject().equals(guest.uuid()))
         .filter(it -> it.addressee().machine().equals(host.machine()))
         .anyMatch(it -> host.daemon().filter(daemon -> daemon.isWorkingOn(it)).isPresent());
+  }
+
+  /** Returns the requests that a daemon may still act on. */
+  Stream<Request> unanswered() {
+    return made.stream().filter(it -> replyTo(it).filter(Reply::isFinal).isEmpty());
+  }
+
+  /** Whether a person has ever named a host as the target of a move off another one. */
+  boolean hasNamed(FailoverHost target, FailoverHost source) {
+    return made.stream().anyMatch(it -> it.target().equals(Optional.of(target.toString())) && it.addressee().machine().equals(source.machine()));
   }
 
   /** Lists what requests have left in the store and on the hosts that are up. */

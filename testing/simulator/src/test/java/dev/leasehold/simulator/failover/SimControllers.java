@@ -257,6 +257,7 @@ final class SimControllers implements Ports.DaemonPort {
     SimProcess process = daemon.processes().start("claim", SimProcess.SignalBehavior.COOPERATIVE);
     claims.add(process);
     guest.claimed(1);
+ daemon.libvirt().isClaimed(guest);
     guest.isTakenFrom(record);
     Ports.Claim claim =
         () -> {

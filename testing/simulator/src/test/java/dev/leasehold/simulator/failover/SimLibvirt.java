@@ -25,6 +25,7 @@ import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RunId;
+import dev.leasehold.ha.record.Wish;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.libvirt.client.Halt;
@@ -74,8 +75,12 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
   private final List<Exit> exits = new ArrayList<>();
   private final Map<Integer, GuestWatch.Ending> endings = new HashMap<>();
-  private final List<Qemu> unnoticed = new ArrayList<>();
-  private boolean hasAnswered;
+  private final Map<UUID, GuestWatch.Ending> killedStarts = new HashMap<>();
+ private final Set<Qemu> destroyed = new HashSet<>();
+ private final List<Qemu> unnoticed = new ArrayList<>();
+  private final MemoryCheck memory;
+ private final Map<Vm, Long> claimedAt = new HashMap<>();
+ private boolean hasAnswered;
 
   /** What can be wrong with libvirt. */
   enum Fault {
@@ -117,9 +122,15 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     this.world = world;
     this.daemon = daemon;
     this.host = daemon.host();
+ this.memory = new MemoryCheck(host);
   }
 
-  Set<Fault> faults() {
+  /** The daemon has decided to start a guest, or may have. */
+ void isClaimed(Vm guest) {
+ claimedAt.put(guest, world.scheduler().now());
+}
+
+ Set<Fault> faults() {
     return faults;
   }
 
@@ -173,7 +184,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
   /** Starts a guest for an administrator, wherever else it may run. */
   void startByHand(SimDefinition definition) throws IOException, LeaseException {
-    byHand(definition.guest(), () -> start(definition, Vm.Start.BY_HAND));
+    byHand(definition.guest(), () -> start(definition, Vm.Start.BY_HAND, false));
   }
 
   /**
@@ -181,18 +192,25 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
    *
    * @param isPersistent whether the guest is defined here, too
    */
-  void receive(Qemu source, boolean isPersistent, MigrationStep last)
-      throws IOException, LeaseException {
-    if (!source.runs()
-        || source.leases().isEmpty()
+  void receive(Qemu source, boolean isPersistent, MigrationStep last) throws IOException, LeaseException {
+    receive(source, isPersistent, last, false);
+  }
+
+  /**
+   * Like {@link #receive(Qemu, boolean, MigrationStep)}.
+   *
+   * @param needsRoom whether Leasehold has chosen this host
+   */
+  void receive(Qemu source, boolean isPersistent, MigrationStep last, boolean needsRoom) throws IOException, LeaseException { if (!source.runs() || source.leases().isEmpty()
         || source.host().equals(host)
         || daemon.watch().member().isEmpty()) {
       throw new IOException("the migration cannot begin");
     }
     requireFreeName(source.definition());
     source.guest().migrates(1);
+ source.guest().wishes().isOverruled();
     try {
-      migrate(source, isPersistent, last);
+      migrate(source, isPersistent, last, needsRoom);
     } finally {
       source.guest().migrates(-1);
     }
@@ -228,14 +246,13 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
   private void byHand(Vm guest, SimDaemon.Work work) throws IOException, LeaseException {
     guest.commandBegins();
-    try {
-      work.run();
+ guest.wishes().isOverruled(); try { work.run();
     } finally {
       guest.commandEnds();
     }
   }
 
-  private void migrate(Qemu source, boolean isPersistent, MigrationStep last)
+  private void migrate(Qemu source, boolean isPersistent, MigrationStep last, boolean needsRoom)
       throws IOException, LeaseException {
     if (last == MigrationStep.OFFER) {
       switchOver(source);
@@ -244,6 +261,9 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     Vm guest = source.guest();
     Qemu qemu = create(source.definition(), Qemu.Phase.ARRIVING);
     guest.getsProcess(qemu, Vm.Start.MIGRATION);
+ if (needsRoom) {
+ memory.needsRoom(qemu, world.scheduler().now());
+}
     run(
         qemu,
         () -> {
@@ -263,6 +283,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
           }
         });
     world.count("migration");
+ memory.runs(qemu, running());
     world.driver().ambush(host, guest);
     if (last != MigrationStep.EXIT) {
       int count = last == MigrationStep.CONVERSION ? 1 : guest.disks().size();
@@ -346,6 +367,21 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     daemon.spawn("last writer", () -> writeLastWriter(qemu));
   }
 
+  /**
+   * Ends a process as {@code virsh destroy} does.
+   *
+   * @param isLogged false if a QEMU that is starting dies before it can log the signal
+   */
+  void destroy(Qemu qemu, boolean isLogged) {
+    if (qemu.phase() == Qemu.Phase.STARTING) {
+      killedStarts.put(qemu.guest().uuid(), isLogged ? GuestWatch.Ending.DESTROYED : GuestWatch.Ending.UNKNOWN);
+    }
+    if (isLogged) {
+      destroyed.add(qemu);
+    }
+    qemu.end(End.ON_PURPOSE);
+  }
+
   /** Resumes a suspended guest. */
   void resume(Qemu qemu) {
     qemu.inMemoryOnly()
@@ -367,8 +403,11 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
   // ---- one start ----
 
-  private void start(SimDefinition definition, Vm.Start how) throws IOException, LeaseException {
+  private void start(SimDefinition definition, Vm.Start how, boolean needsRoom) throws IOException, LeaseException {
     Qemu qemu = create(definition, Qemu.Phase.STARTING);
+    if (needsRoom) {
+      memory.needsRoom(qemu, claimedAt.getOrDefault(definition.guest(), world.scheduler().now()));
+    }
     qemu.guest().getsProcess(qemu, how);
     Guest guest = qemu.named();
     boolean isChosen = host.files().firmwareChoice(guest.uuid(), Instant.EPOCH).isPresent();
@@ -396,6 +435,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
             definition.guest().acceptsFirmwareOf(host);
           }
           qemu.startCpus(how);
+ memory.runs(qemu, running());
         });
   }
 
@@ -440,6 +480,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
                 HolderLabel.guest(definition.name(), Optional.of(guest.uuid())));
     Qemu qemu = new Qemu(host, definition, process, holder, phase);
     processes.add(qemu);
+ memory.isCreated(qemu);
     process.onEnd(() -> hasExited(qemu));
     world.driver().ambush(host, guest);
     return qemu;
@@ -551,9 +592,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
         switch (qemu.ending()) {
           case CRASHED -> GuestWatch.Ending.CRASHED;
           case MIGRATED -> GuestWatch.Ending.MIGRATED;
-          default ->
-              qemu.phase().compareTo(Qemu.Phase.RUNNING) < 0
-                  ? GuestWatch.Ending.START_FAILED
+          default -> destroyed.remove(qemu) ? GuestWatch.Ending.DESTROYED : qemu.phase().compareTo(Qemu.Phase.RUNNING) < 0 ? GuestWatch.Ending.START_FAILED
                   : GuestWatch.Ending.INTENDED;
         });
     if (watched.remove(qemu) || qemu.phase().compareTo(Qemu.Phase.RUNNING) >= 0) {
@@ -669,9 +708,10 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     SimArchive archive = SimArchive.of(lost.archive(), world);
     SimDefinition definition = archive.running().orElseThrow();
     UUID guest = lost.record().uuid();
-    if (world.commands().isOpen(Request.Kind.START, definition.guest(), host)) {
-      definition.guest().isToBeStarted();
-    }
+    boolean isRequested = world.commands().isOpen(Request.Kind.START, definition.guest(), host);
+    if (isRequested) { definition.guest().isToBeStarted(); }
+    // A guest that comes back to its own host fits as it did before.
+    boolean needsRoom = !lost.record().run().machine().equals(host.machine());
     if (host.files()
         .defined(guest)
         .filter(it -> !it.definition().guest().equals(definition.guest()))
@@ -692,8 +732,17 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
       }
 
       @Override
-      public void run(BooleanSupplier isRecording) throws LibvirtException {
-        restart(definition);
+      public void run(BooleanSupplier isRecording, BooleanSupplier isCalledOff) throws LibvirtException {
+        killedStarts.remove(guest);
+        if (isRequested && lost.record().wish().orElse(null) instanceof Wish.Run) {
+ definition.guest().wishes().isBeingStarted();
+}
+ restart(definition, needsRoom, isCalledOff);
+      }
+
+      @Override
+      public GuestWatch.Ending endingOf(LibvirtException refusal) {
+        return killedStarts.getOrDefault(guest, GuestWatch.Ending.START_FAILED);
       }
 
       @Override
@@ -703,7 +752,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     };
   }
 
-  private void restart(SimDefinition definition) throws LibvirtException {
+  private void restart(SimDefinition definition, boolean needsRoom, BooleanSupplier isCalledOff) throws LibvirtException {
     if (faults.contains(Fault.DELAYS_STARTS)) {
       daemon.spawn(
           "late start",
@@ -711,20 +760,18 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
             while (faults.contains(Fault.DELAYS_STARTS)) {
               daemon.tasks().sleep(Duration.ofSeconds(1));
             }
-            try {
-              start(definition, Vm.Start.RESTART);
+            try { start(definition, Vm.Start.RESTART, needsRoom);
             } catch (IOException e) {
               host.report("libvirt: " + e.getMessage());
             }
           });
-      awaitAnswer(Duration.ofDays(1));
+      awaitAnswer(Duration.ofDays(1), isCalledOff);
     }
     if (faults.contains(Fault.OVERLOADED)) {
-      awaitAnswer(OVERLOADED_START);
+      awaitAnswer(OVERLOADED_START, isCalledOff);
     }
     int interventions = definition.guest().interventions();
-    try {
-      startForDaemon(definition, Vm.Start.RESTART);
+    try { startForDaemon(definition, Vm.Start.RESTART, needsRoom);
     } catch (LibvirtException e) {
       definition.guest().restartHasFailed(interventions);
       throw e;
@@ -732,12 +779,12 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   }
 
   /** Waits for a libvirt that needs this long, unless the daemon gives the start up before. */
-  private void awaitAnswer(Duration needed) throws LibvirtException {
+  private void awaitAnswer(Duration needed, BooleanSupplier isCalledOff) throws LibvirtException {
     AtomicLong waited = new AtomicLong();
     StartDeadline deadline = new StartDeadline(waited::get, () -> false, () -> 0);
     Duration poll = Duration.ofSeconds(10);
     while (waited.get() < needed.toNanos()) {
-      if (deadline.pollForHang()) {
+      if (isCalledOff.getAsBoolean() || deadline.pollForHang()) {
         throw LibvirtException.unanswered("libvirt has not answered");
       }
       daemon.tasks().sleep(poll);
@@ -745,12 +792,12 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     }
   }
 
-  private void startForDaemon(SimDefinition definition, Vm.Start how) throws LibvirtException {
+  private void startForDaemon(SimDefinition definition, Vm.Start how, boolean needsRoom) throws LibvirtException {
     try {
       if (faults.contains(Fault.REFUSES_STARTS)) {
         throw new IOException("network lan is not active");
       }
-      start(definition, how);
+      start(definition, how, needsRoom);
     } catch (IOException | LeaseException e) {
       host.log("the start of " + definition.name() + " has failed: " + e.getMessage());
       throw LibvirtException.refused(String.valueOf(e.getMessage()));
@@ -763,9 +810,10 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     boolean isRequested = world.commands().isOpen(Request.Kind.START, vm, host);
     if (isRequested) {
       vm.commandBegins();
+ vm.wishes().isBeingStarted();
     }
     try {
-      startForDaemon(host.files().defined(guest).orElseThrow().definition(), Vm.Start.BY_HAND);
+      startForDaemon(host.files().defined(guest).orElseThrow().definition(), Vm.Start.BY_HAND, isRequested && vm.stored().isPresent());
     } finally {
       if (isRequested) {
         vm.commandEnds();
@@ -782,7 +830,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
             .filter(it -> it.name().equals(name))
             .findFirst()
             .orElseThrow();
-    startForDaemon(definition, Vm.Start.RESTART);
+    startForDaemon(definition, Vm.Start.RESTART, false);
     return List.of();
   }
 

@@ -30,7 +30,7 @@ final class SimMoves implements GuestMoves {
   /** How long the memory of a guest is copied before the switch-over. */
   private static final int COPY_SECONDS = 4;
 
-  private static final long SHUTDOWN = 3 * World.SECOND;
+  
 
   /** The moments in the work on a request at which a fault can strike. */
   enum Step {
@@ -203,7 +203,7 @@ final class SimMoves implements GuestMoves {
         daemon.tasks().sleep(Duration.ofSeconds(1));
         percent = Math.min(99, percent + 100 / COPY_SECONDS);
       }
-      if (canContinue() && target.host().room() >= source.definition().memory()) {
+      if (canContinue() ) {
         world.driver().reaches(Step.SWITCH_OVER, host, guest);
         guest.leaves(host);
         target.spawn("arrival", this::receive);
@@ -232,7 +232,7 @@ final class SimMoves implements GuestMoves {
           source.halt(Optional.of(Halt.NOT_RESUMED));
           return;
         }
-        target.libvirt().receive(source, isPersistent, SimLibvirt.MigrationStep.END);
+        target.libvirt().receive(source, isPersistent, SimLibvirt.MigrationStep.END, !world.commands().hasNamed(target.host(), host));
         hasSucceeded = true;
         world.driver().reaches(Step.ARRIVAL, target.host(), source.guest());
       } finally {
@@ -319,11 +319,10 @@ final class SimMoves implements GuestMoves {
   public void shutDown(UUID guest) throws LibvirtException {
     reach(Step.SHUTDOWN, guest);
     Qemu qemu = process(guest);
-    if (!qemu.guest().has(Vm.Trait.IGNORES_SHUTDOWN)) {
+ qemu.guest().isToldToEnd(qemu); if (!qemu.guest().has(Vm.Trait.IGNORES_SHUTDOWN)) {
       world
           .scheduler()
-          .after(
-              SHUTDOWN,
+          .after(world.driver().shutdownTime(qemu.guest()),
               () -> {
                 if (qemu.runs()) {
                   qemu.end(End.ON_PURPOSE);
@@ -336,7 +335,9 @@ final class SimMoves implements GuestMoves {
   @Override
   public void destroy(UUID guest) throws LibvirtException {
     reach(Step.SHUTDOWN, guest);
-    process(guest).end(End.ON_PURPOSE);
+    Qemu qemu = process(guest);
+ qemu.guest().isToldToEnd(qemu);
+ daemon.libvirt().destroy(qemu, true);
   }
 
   @Override

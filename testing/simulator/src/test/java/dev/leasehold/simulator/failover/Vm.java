@@ -10,6 +10,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Home;
+import dev.leasehold.ha.record.Request;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -87,6 +88,8 @@ final class Vm {
     /** The guest changes its memory faster than a migration copies it. */
     BUSY,
     IGNORES_SHUTDOWN,
+ /** The guest needs six minutes to shut down. */
+ SLOW_SHUTDOWN,
     HANGING_DISK,
     UNMOUNTED_DISK,
     /** The header of the guest's image names a file of the host. */
@@ -98,6 +101,7 @@ final class Vm {
   }
 
   private final World world;
+ private final WishCheck wishes;
   private final String name;
   private final UUID uuid;
   private final int number;
@@ -109,6 +113,10 @@ final class Vm {
   private Optional<Long> reportedDownAt = Optional.empty();
   private long reportedDowntime;
   private Optional<Qemu> handedOver = Optional.empty();
+
+ /** The last process for which a daemon has had a request to stop it. */
+ private Optional<Qemu> wishedToStop = Optional.empty();
+
   private Intent intent = Intent.STOPPED;
   private Optional<Qemu> last = Optional.empty();
 
@@ -171,6 +179,7 @@ final class Vm {
 
   Vm(World world, String name, UUID uuid, int number, int diskCount, boolean hasFirmware) {
     this.world = world;
+ this.wishes = new WishCheck(world, this);
     this.name = name;
     this.uuid = uuid;
     this.number = number;
@@ -181,7 +190,11 @@ final class Vm {
     firmwareKinds.forEach(kind -> newest.put(kind, 0));
   }
 
-  UUID uuid() {
+  WishCheck wishes() {
+ return wishes;
+}
+
+ UUID uuid() {
     return uuid;
   }
 
@@ -420,7 +433,7 @@ final class Vm {
         .flatMap(it -> it.running().stream())
         .forEach(other -> scheduler.fail("runs-twice", other + " and " + qemu));
     checkFirmware(qemu);
-    if (how == Start.RESTART) {
+ wishes.beginsToRun(qemu, how); if (how == Start.RESTART) {
       if (intent == Intent.STOPPED) {
         scheduler.fail("was-stopped", qemu + " is restarted");
       }
@@ -459,7 +472,15 @@ final class Vm {
     leftovers.remove(qemu.host());
   }
 
-  /** A migration begins or ends. It changes nothing in what is expected of the guest. */
+  /** A daemon has libvirt shut a process down, or destroy it. */
+ void isToldToEnd(Qemu qemu) {
+ if (world.commands().isOpen(Request.Kind.STOP, this, qemu.host())) {
+ wishedToStop = Optional.of(qemu);
+}
+ wishes.isToldToEnd(qemu);
+}
+
+ /** A migration begins or ends. It changes nothing in what is expected of the guest. */
   void migrates(int change) {
     commands += change;
   }
@@ -636,10 +657,10 @@ final class Vm {
   void isStopped(Qemu qemu) {
     intent = Intent.OPEN;
     stoppedAt = world.scheduler().now();
-    if (!handedOver.equals(Optional.of(qemu))) {
-      awaitTraceOfStop(qemu, interventions);
-    } else if (stored().filter(qemu::isOf).flatMap(GuestRecord::destination).isPresent()) {
+    if (wishes.isMovedCold(qemu)) {
       intent = Intent.RUNS;
+    } else if (!handedOver.equals(Optional.of(qemu))) {
+      awaitTraceOfStop(qemu, interventions);
     }
   }
 
@@ -651,10 +672,15 @@ final class Vm {
     }
   }
 
-  /** A daemon writes a record. While that names a destination, a shutdown is part of a move. */
+  /** A daemon writes a record. Once that has named a destination, a shutdown may count as part of a move. */
   void isRecordedAs(GuestRecord next) {
     if (last.filter(it -> it.isOf(next) && it.runs()).isPresent()) {
-      handedOver = last.filter(_ -> next.destination().isPresent());
+      if (next.destination().isPresent()) {
+ handedOver = last;
+}
+      if (next.isToStop()) {
+        wishedToStop = last;
+      }
     }
   }
 
@@ -708,7 +734,8 @@ final class Vm {
 
   /** Whether the guest should run, and does not. */
   boolean isDown() {
-    return intent == Intent.RUNS && running().isEmpty();
+    boolean hasStopped = wishedToStop.equals(last) && stored().filter(it -> it.isToStop() || it.run().end() == End.ON_PURPOSE).isPresent();
+ return intent == Intent.RUNS && running().isEmpty() && !hasStopped;
   }
 
   /** Returns for how long the guest has been down or halted although it should run; else 0. */

@@ -60,7 +60,12 @@ final class World implements AutoCloseable {
       return Duration.ZERO;
     }
 
-    /** Whether QEMU fails while it starts. */
+    /** How many nanoseconds a guest needs to shut down. */
+ default long shutdownTime(Vm guest) {
+ return (guest.has(Vm.Trait.SLOW_SHUTDOWN) ? 360 : 3) * SECOND;
+}
+
+ /** Whether QEMU fails while it starts. */
     default boolean failsToStart() {
       return false;
     }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.libvirt.client.GuestWatch;
+import dev.leasehold.ha.record.Wish;
+import java.util.function.BooleanSupplier;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.ha.record.CountedRestart;
@@ -30,10 +33,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Carries out the actions that start one guest. Each method blocks until its start has ended, and
- * returns why the guest has not started. One task at a time calls them.
+ * Starts a guest that is to run again: from its record after a loss or in a cold move, and by its definition after an outage or a boot. Each method blocks until its start has ended. One task at a time calls them.
  */
-final class Starter {
+final class Restarter {
   /** For this long after a daemon has given up or ended, libvirt may still carry out its start. */
   private static final Duration LATE_START = Duration.ofMinutes(10);
 
@@ -42,13 +44,29 @@ final class Starter {
   private final Ports ports;
   private final GuestLedger ledger;
   private final ClusterReader cluster;
+ private final BooleanSupplier isStopOrdered;
 
   /** When a restart was last left without an answer, by this daemon or by the previous one. */
   private volatile Optional<Long> givenUpAt;
 
   private volatile boolean awaitsRestart;
 
-  Starter(Ports ports, GuestLedger ledger, ClusterReader cluster) {
+  /** A person has destroyed the guest while libvirt was starting it, or may have. */ private static final class DestroyedException extends IOException { private static final long serialVersionUID = 1;
+
+ private final End end;
+
+ DestroyedException(End end) {
+ this.end = end;
+}
+  }
+
+  /**
+   * Creates the restarter of one guest.
+   *
+   * @param isStopOrdered whether a person has asked this host to stop the guest
+   */
+  Restarter(Ports ports, GuestLedger ledger, ClusterReader cluster, BooleanSupplier isStopOrdered) {
+ this.isStopOrdered = isStopOrdered;
     this.ports = ports;
     this.ledger = ledger;
     this.cluster = cluster;
@@ -76,11 +94,10 @@ final class Starter {
    * Starts a lost guest, unless its record has changed. The caller holds the claim. The start is
    * refused unless it gets the next version of each lease ({@link StartGate#onAcquired}).
    *
-   * @param canAsk whether a person waits for the answer, and can choose the firmware state
+   * @param purpose a person who has asked for the start can choose the firmware state, and gets a {@link Wish}
    */
-  Optional<String> restart(
-      GuestRecord lost, LeaseEvidence leases, MembershipView hosts, boolean canAsk)
-      throws IOException {
+  StartResult restart(GuestRecord lost, LeaseEvidence leases, MembershipView hosts, StartPurpose purpose) throws IOException {
+ boolean canAsk = purpose == StartPurpose.REQUEST;
     // The restart is counted first: if the guest crashes this host, nothing can be written later.
     Instant now = ports.now();
     CountedRestart counted = new CountedRestart(now, CountedRestart.Death.of(lost.run()));
@@ -92,20 +109,21 @@ final class Starter {
     String former = lost.run().machine();
     Leftovers left = former.equals(machine) ? lost.leftovers() : lost.leftovers().leaving(former);
     GuestRecord begun =
-        lost.with(left).attempted(leases.untouched(), restarts, Optional.of(hosts.me()));
-    if (!ledger.replace(lost, begun)) {
-      return Optional.empty();
+        lost.with(left).with(canAsk ? Optional.of(new Wish.Run(ports.hostName())) : lost.wish()).attempted(leases.untouched(), restarts, Optional.of(hosts.me()));
+    if (!ledger.replace(lost, begun)) { return new StartResult.NotTried();
     }
     // This is asked at the last moment, because a person may define the guest while storage hangs.
     AtomicBoolean defines = new AtomicBoolean();
     Runnable beforeDefining =
         () -> defines.set(ports.definitionOf(lost).filter(it -> !left.has(machine, it)).isEmpty());
     try {
-      reportRestarted(lost, start(begun, hosts.me(), canAsk, beforeDefining));
-      return Optional.empty();
+      reportRestarted(lost, start(begun, hosts.me(), canAsk, beforeDefining)); return new StartResult.Started();
+    } catch (DestroyedException e) {
+      recordDestroy(begun, lost, e.end);
+      return new StartResult.Destroyed();
     } catch (IOException e) {
       // The present versions are recorded, so that a later one is not attributed to this attempt.
-      LeaseEvidence after = LeaseEvidence.read(begun, hosts, ports.cluster());
+      LeaseEvidence after = LeaseReader.read(begun, hosts, ports.cluster());
       // The failed restart may have defined the guest on this host. That definition is noted as a
       // leftover, so that it is removed if another host starts the guest.
       Leftovers leftovers =
@@ -117,14 +135,29 @@ final class Starter {
       if (after.coversAll(begun)) {
         GuestRecord failed =
             begun.with(leftovers).attempted(after.untouched(), lost.restarts(), Optional.empty());
-        boolean _ = ledger.replace(begun, failed);
-      }
-      return Optional.of(messageOf(e));
+        boolean _ = ledger.replace(begun, failed); } return new StartResult.Failed(messageOf(e));
     }
   }
 
   /**
-   * Whether a restart counts towards the limit. It does after a crash of QEMU, and after the death
+   * Records that a restart was ended from outside, so that no host repeats it. An end with an unknown
+   * cause raises an alarm.
+   */
+  private void recordDestroy(GuestRecord begun, GuestRecord lost, End end) throws IOException {
+    Optional<GuestRecord> putBack = ledger.read().filter(begun::isSameRun);
+    if (putBack.isPresent()) {
+      // Without HA, only a wish makes an alarm of a guest that stays down.
+      boolean isWished = end == End.UNKNOWN && begun.wish().isPresent() && !begun.guest().wantsRestart();
+      GuestRecord ended =
+          putBack.get().attempted(begun.leases(), lost.restarts(), begun.starter()).ended(end)
+              .with(isWished ? Optional.of(new Wish.Run(ports.hostName())) : Optional.empty());
+      boolean _ = ledger.replace(putBack.get(), ended);
+    }
+    String how = end == End.UNKNOWN ? "was killed during its start, perhaps by virsh destroy" : "was destroyed during its start";
+    ports.info("guest %s %s, and is not started again".formatted(lost.guest().name(), how));
+  }
+
+  /** Whether a restart counts towards the limit. It does after a crash of QEMU, and after the death
    * of a single host. It does not if Leasehold has stopped the guest, or if all hosts were down.
    */
   private boolean mayHaveCausedItsLoss(GuestRecord lost, MembershipView hosts) {
@@ -200,10 +233,15 @@ final class Starter {
       } else if (givenUpAt.isEmpty()) { // Otherwise an earlier restart may still hang in libvirt.
         ledger.change(it -> it.withRestart(Optional.empty()));
       }
-      if (e.isRefusal() || restart.abandon(this::noteAbandoned)) {
-        boolean _ = ledger.exclusively(() -> putBack(kept));
-      }
-      throw e;
+      if (e.isRefusal() || restart.abandon(this::noteAbandoned)) { boolean _ = ledger.exclusively(() -> putBack(kept)); }
+ // This host itself ends its guests when it shuts down, and when it loses its lease.
+      boolean isFromOutside =
+          e.isRefusal() && !ports.processes().isHostShuttingDown() && ports.cluster().member().equals(Optional.of(me)) && !ports.cluster().isUnavailable();
+      throw switch (isFromOutside ? restart.endingOf(e) : GuestWatch.Ending.START_FAILED) {
+        case DESTROYED -> new DestroyedException(End.ON_PURPOSE);
+        case UNKNOWN -> new DestroyedException(End.UNKNOWN);
+        default -> e;
+      };
     }
     ledger.change(it -> it.withRestart(Optional.empty()));
     return Stream.concat(restart.leftOut().stream(), replaced.stream()).toList();
@@ -212,7 +250,7 @@ final class Starter {
   private void run(GuestStarts.Restart restart) throws LibvirtException {
     awaitsRestart = true;
     try {
-      restart.run(ledger::isLocked);
+      restart.run(ledger::isLocked, isStopOrdered);
     } finally {
       awaitsRestart = false;
     }
@@ -330,7 +368,7 @@ final class Starter {
             .formatted(name, ports.hostName(), loss, from, downtime);
     String message = joined(restarted, leftOut);
     if (end == End.CRASHED) {
-      // "virsh destroy" may not help, because during a restart it looks like a start that fails.
+      // "virsh destroy" does not help between two restarts.
       message +=
           "; if it keeps crashing, end the restarts with: leasehold ha %s off"
               .formatted(ShellWord.of(name));
@@ -343,7 +381,7 @@ final class Starter {
   // ---- from this host's definition ----
 
   /** Starts a guest that this host has stopped in an outage. */
-  Optional<String> startAfterOutage(
+  StartResult startAfterOutage(
       GuestNote.Outage outage, LeaseEvidence leases, MembershipView hosts) throws IOException {
     GuestRecord run = outage.run();
     String name = run.guest().name();
@@ -354,16 +392,15 @@ final class Starter {
       leftOut = ports.starts().startAfterOutage(name, outage.images());
     } catch (IOException e) {
       noteOutage(begun, outage); // The guest may have got its leases, which ends the note.
-      LeaseEvidence after = LeaseEvidence.read(begun, hosts, ports.cluster());
+      LeaseEvidence after = LeaseReader.read(begun, hosts, ports.cluster());
       if (after.coversAll(begun)) {
         noteOutage(begun.attempted(after.untouched(), List.of(), Optional.empty()), outage);
       }
-      return Optional.of(messageOf(e));
+      return new StartResult.Failed(messageOf(e));
     }
     ledger.change(GuestNote::running);
     reportStarted(
-        name, "was stopped when a storage outage had lasted too long, and was restarted", leftOut);
-    return Optional.empty();
+        name, "was stopped when a storage outage had lasted too long, and was restarted", leftOut); return new StartResult.Started();
   }
 
   private void reportStarted(String name, String how, List<String> leftOut) {
@@ -384,24 +421,21 @@ final class Starter {
     ledger.change(it -> it.withOutage(Optional.of(new GuestNote.Outage(run, outage.images()))));
   }
 
-  /**
-   * Starts a guest that libvirt has not started at boot, unless its autostart was disabled since.
-   */
-  Optional<String> autostart(GuestNote.Autostart due) {
-    Optional<Definition.Local> defined =
-        ports.definitions().find(ledger.uuid(), due.name()).filter(due::appliesTo);
+  /** Starts a guest that libvirt has not started at boot, unless its autostart was disabled since. */
+  StartResult autostart(GuestNote.Autostart due) {
+    Optional<Definition.Local> defined = ports.definitions().find(ledger.uuid(), due.name()).filter(due::appliesTo);
+    if (defined.isEmpty() || ports.processes().hasProcess(ledger.uuid(), defined.get().name())) {
+      return new StartResult.NotTried();
+    }
     try {
-      if (defined.isPresent()
-          && !ports.processes().hasProcess(ledger.uuid(), defined.get().name())) {
-        requireNoNamesake(defined.get().name());
-        List<String> leftOut = ports.starts().autostart(ledger.uuid(), defined.get().name());
-        if (!leftOut.isEmpty()) {
-          reportStarted(defined.get().name(), AT_BOOT, leftOut);
-        }
+      requireNoNamesake(defined.get().name());
+      List<String> leftOut = ports.starts().autostart(ledger.uuid(), defined.get().name());
+      if (!leftOut.isEmpty()) {
+        reportStarted(defined.get().name(), AT_BOOT, leftOut);
       }
-      return Optional.empty();
+      return new StartResult.Started();
     } catch (IOException e) {
-      return Optional.of(Reason.of(e));
+      return new StartResult.Failed(Reason.of(e));
     }
   }
 
