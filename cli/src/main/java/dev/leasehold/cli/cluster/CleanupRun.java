@@ -32,6 +32,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.IntConsumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The cleanup of one store, with its progress on the terminal.
@@ -77,13 +78,19 @@ record CleanupRun(ConfigFiles files, LeaseDirectory directory, int ioTimeout, Te
     }
   }
 
-  /** The leases of the guests that run with high availability, or that wait for a restart. */
+  /**
+   * The disk leases and claims of the guests that run with high availability, or that wait for a
+   * restart.
+   */
   private Set<String> leasesForFailover() {
     try {
       return GuestStores.readOnly(directory.path()).records().stream()
           .filter(GuestRecord::wantsFailover)
-          .flatMap(guest -> guest.leases().stream())
-          .map(GuestRecord.RecordedLease::name)
+          .flatMap(
+              guest ->
+                  Stream.concat(
+                      Stream.of(guest.claimLease()),
+                      guest.leases().stream().map(GuestRecord.RecordedLease::name)))
           .collect(Collectors.toSet());
     } catch (IOException e) {
       // Leases are cleaned up without the key, too. A missing lockspace has its own message.

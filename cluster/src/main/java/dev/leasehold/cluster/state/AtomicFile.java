@@ -112,7 +112,7 @@ public final class AtomicFile {
       Creator<C> creator,
       boolean flushes)
       throws IOException {
-    String temporary = TEMPORARY + Long.toHexString(ThreadLocalRandom.current().nextLong());
+    String temporary = temporaryName();
     try {
       C channel = creator.create(temporary);
       try {
@@ -136,6 +136,11 @@ public final class AtomicFile {
       }
       throw e;
     }
+  }
+
+  /** Returns a new name for a file that is being written. */
+  static String temporaryName() {
+    return TEMPORARY + Long.toHexString(ThreadLocalRandom.current().nextLong());
   }
 
   private static OpenDirectory directoryOf(Path file) throws IOException {

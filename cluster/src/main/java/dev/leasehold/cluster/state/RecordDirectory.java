@@ -3,7 +3,9 @@ package dev.leasehold.cluster.state;
 
 import dev.leasehold.linux.IoProgress;
 import dev.leasehold.linux.OpenDirectory;
+import dev.leasehold.linux.OpenDirectory.Tail;
 import dev.leasehold.linux.Threads;
+import dev.leasehold.storage.Reason;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -21,10 +23,13 @@ import java.util.TreeMap;
 
 /**
  * Records as the files of one directory, each replaced through {@link AtomicFile}. Other users may
- * write to that directory and to its parent, so all work goes through an {@link OpenDirectory}.
- * Thread-safe.
+ * write to that directory and to its parent, so all work goes through an {@link OpenDirectory}. On
+ * a full share, records are written into {@link SpareFiles}. Thread-safe.
  */
 public final class RecordDirectory implements Records {
+  /** The mode of each file that is not in a runtime directory. */
+  static final int PERMISSIONS = 0644;
+
   /** The most files in a directory of records. A directory with more files is not listed. */
   private static final int MAX_FILES = 20_000;
 
@@ -113,6 +118,11 @@ public final class RecordDirectory implements Records {
     for (int reads = 1; ; reads++) {
       try {
         return readOnce(name, reader);
+      } catch (DamagedRecordException e) {
+        // The first read may have overlapped with a renewal in place.
+        if (reads > 1 || location != Location.SHARED) {
+          throw e;
+        }
       } catch (IOException e) {
         if (reads == MAX_STALE_READS || !isStaleHandle(e)) {
           throw e;
@@ -147,12 +157,53 @@ public final class RecordDirectory implements Records {
 
   @Override
   public void replace(String name, byte[] content) throws IOException {
+    write(name, content, Tail.CUT);
+  }
+
+  @Override
+  public void renew(String name, byte[] content) throws IOException {
+    write(name, content, Tail.KEEP);
+  }
+
+  /**
+   * Writes a record.
+   *
+   * @param tail whether the file may be longer than its content if the share is full. Only such a
+   *     file is overwritten in place
+   */
+  private void write(String name, byte[] content, Tail tail) throws IOException {
     if (location == Location.RUNTIME) {
       AtomicFile.replaceWithoutFlush(directory.resolve(name), content, 0600).close();
       return;
     }
     try (OpenDirectory records = open(true)) {
-      AtomicFile.replace(records, name, out -> out.write(content), 0644);
+      try {
+        AtomicFile.replace(records, name, out -> out.write(content), PERMISSIONS);
+      } catch (IOException e) {
+        // After any other fault the first write may still land, so the caller must learn of it.
+        if (location != Location.SHARED || !isOutOfSpace(e)) {
+          throw e;
+        }
+        boolean isOverwritten = tail == Tail.KEEP && records.overwrite(name, content, tail);
+        if (!isOverwritten && !SpareFiles.replace(records, name, content, tail)) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  /** Whether a fault is ENOSPC or EDQUOT. The JDK reports those only as a text. */
+  private static boolean isOutOfSpace(IOException e) {
+    String reason = Reason.of(e);
+    return reason.equals("No space left on device") || reason.equals("Disk quota exceeded");
+  }
+
+  @Override
+  public void reserveSpace() throws IOException {
+    if (location == Location.SHARED) {
+      try (OpenDirectory records = open(true)) {
+        SpareFiles.refill(records);
+      }
     }
   }
 
@@ -190,7 +241,9 @@ public final class RecordDirectory implements Records {
         name -> name.startsWith(prefix) && NAME.matcher(name).matches(), MAX_FILES);
   }
 
-  /** Each write makes a new file, so the attributes of the file serve as its stamp. */
+  /**
+   * Each write gives a new file or a new time, so the attributes of the file serve as its stamp.
+   */
   @Override
   public SortedMap<String, String> stamps(String prefix) throws IOException {
     SortedMap<String, String> stamps = new TreeMap<>();

@@ -76,6 +76,23 @@ public interface Records {
    */
   void replace(String name, byte[] content) throws IOException;
 
+  /**
+   * Like {@link #replace}, for a record that is rewritten so often that it would use up the
+   * {@linkplain #reserveSpace reserved space}. On full storage the record is overwritten in place.
+   * Its readers must then ignore any bytes behind the content, and a crash or a simultaneous write
+   * may damage the record until its next write.
+   */
+  default void renew(String name, byte[] content) throws IOException {
+    replace(name, content);
+  }
+
+  /**
+   * Sets space aside, so that records can still be written when other files have filled the
+   * storage. A further call replaces what has been used. Does nothing where the records have their
+   * storage to themselves.
+   */
+  default void reserveSpace() throws IOException {}
+
   /** Like {@link #replace}, with an error that names the record. */
   default void save(String name, RecordKind kind, Fields fields) throws IOException {
     try {

@@ -357,6 +357,18 @@ final class DirectoryStore extends LeaseStore {
       }
 
       @Override
+      public void renew(String name, byte[] content) throws IOException {
+        requireLockspace();
+        files.renew(name, content);
+      }
+
+      @Override
+      public void reserveSpace() throws IOException {
+        requireLockspace();
+        files.reserveSpace();
+      }
+
+      @Override
       public boolean rename(String from, String to) throws IOException {
         return files.rename(from, to);
       }
@@ -381,6 +393,11 @@ final class DirectoryStore extends LeaseStore {
         return files.describe(name);
       }
     };
+  }
+
+  @Override
+  public boolean sharesSpace() {
+    return true;
   }
 
   @Override

@@ -380,6 +380,11 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   /** A warning if there is no room for another lease. */
   public abstract Optional<Problem> full();
 
+  /** Whether other files, such as growing images, can use up the space of this store. */
+  public boolean sharesSpace() {
+    return false;
+  }
+
   /**
    * How full the room is that a store sets aside for the records of guests.
    *

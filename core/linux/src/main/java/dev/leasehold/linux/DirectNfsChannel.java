@@ -13,8 +13,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * A file on NFS that is open for direct I/O. A write returns when it is on stable storage. NFS
- * needs no alignment for direct I/O, but the JDK's channel would insist on it. Not thread-safe.
+ * A channel that reads and writes a descriptor as it was opened. It exists for direct I/O on NFS,
+ * which needs no alignment, while the JDK's channel would insist on it. Not thread-safe.
  */
 final class DirectNfsChannel implements SeekableByteChannel {
   private static final int MAX_BYTES_AT_ONCE = 1 << 20;

@@ -12,6 +12,7 @@ import dev.leasehold.storage.StorageException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.Serial;
+import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.channels.SeekableByteChannel;
 import java.nio.channels.WritableByteChannel;
@@ -545,6 +546,46 @@ public final class OpenDirectory implements Closeable {
     return opened;
   }
 
+  /** What {@link #overwrite} does with the bytes of a file that lie behind its new content. */
+  public enum Tail {
+    /** The file keeps its length, and so all its blocks. */
+    KEEP,
+    /** The file is truncated to its new content. */
+    CUT
+  }
+
+  /**
+   * Overwrites the start of a file in place, and returns when that is on stable storage. This needs
+   * no free space, unless the file system copies on write. It is not atomic.
+   *
+   * @return false if nothing was written, because the name is missing, is no regular file, is
+   *     shorter than the content, or is a hard link, which may lead to somebody else's file
+   */
+  public boolean overwrite(String name, byte[] content, Tail tail) throws IOException {
+    int opened;
+    try {
+      opened = openRegular(name, OpenFlags.READ_WRITE | (isOnNfs() ? OpenFlags.DIRECT : 0));
+    } catch (NoSuchFileException | NotRegularFileException e) {
+      return false;
+    }
+    Path file = path.resolve(name);
+    try (WritableByteChannel channel = new DirectNfsChannel(opened, file)) {
+      DirectoryEntry found = describe(ScopedFd.handleOf(opened));
+      if (found.links() != 1 || found.size() < content.length) {
+        return false;
+      }
+      ByteBuffer bytes = ByteBuffer.wrap(content);
+      while (bytes.hasRemaining()) {
+        channel.write(bytes);
+      }
+      if (tail == Tail.CUT) {
+        checked(call(() -> FileSystemCalls.ftruncate(opened, content.length)), file);
+      }
+      checked(FileSystemCalls.fsync(opened), file);
+      return true;
+    }
+  }
+
   /**
    * Opens a channel for a descriptor. The JDK cannot adopt a descriptor, but the descriptor's entry
    * in {@code /proc} leads to the same file.
@@ -556,7 +597,15 @@ public final class OpenDirectory implements Closeable {
 
   /** Gives a file another name in this directory, and replaces the file that has that name. */
   public void rename(String from, String to) throws IOException {
-    String source = at(from);
+    renamePath(at(from), to);
+  }
+
+  /** Like {@link #rename(String, String)}, for a file that is moved here from another directory. */
+  public void rename(OpenDirectory origin, String from, String to) throws IOException {
+    renamePath(origin.at(from), to);
+  }
+
+  private void renamePath(String source, String to) throws IOException {
     String target = at(to);
     checked(call(() -> FileSystemCalls.rename(source, target)), path.resolve(to));
   }

@@ -7,7 +7,6 @@ import dev.leasehold.cluster.config.ParsedFiles;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
-import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.console.ClockTime;
@@ -117,8 +116,7 @@ final class DaemonSite implements Ports.DaemonPort {
     ConfiguredCommand process = new ConfiguredCommand("leasehold-claim", "true", Map.of());
     boolean isClaimed = false;
     try {
-      // The lease is named like that of a disk, so that a cleanup removes it.
-      String lease = LeaseName.ofPath("restart of " + guest.uuid());
+      String lease = guest.claimLease();
       isClaimed =
           process.claims(context.manager(), config, lease, "restart of " + guest.guest().name());
       return isClaimed ? Optional.of(process::close) : Optional.empty();

@@ -88,6 +88,9 @@ public final class FailoverService extends Service implements LeaseListener, Gue
   /** How often the failover check and this host's offer are updated while no record changes. */
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
+  /** How often the {@link SpaceReserve} is told of this host's guests. */
+  private static final Duration RESERVE_INTERVAL = Duration.ofSeconds(3);
+
   /** The least pause between two rounds, because a hostile QEMU can trigger rounds at any rate. */
   private static final Duration MIN_PAUSE = Duration.ofMillis(10);
 
@@ -235,6 +238,13 @@ public final class FailoverService extends Service implements LeaseListener, Gue
           }
         },
         offerWanted);
+    SpaceReserve reserve =
+        new SpaceReserve(cluster.cluster().store(), store, site::claim, context.clock()::bootNanos);
+    repeatOrWake(
+        "reserve",
+        RESERVE_INTERVAL,
+        () -> reserveSpace(reserve, ports, scheduler),
+        context.tasks().newSignal());
     repeatOrWake("cluster", POLL_INTERVAL, () -> readCluster(scheduler, shown), readWanted);
     repeatOrWake("guests", POLL_INTERVAL, () -> runRound(scheduler), scheduler.wakeSignal());
   }
@@ -242,6 +252,17 @@ public final class FailoverService extends Service implements LeaseListener, Gue
   private void listGuests(LibvirtGuestList list, ClusterOverview shown) {
     shown.unrecorded().take(list.read(context.clock().wallTime()));
     areGuestsListed = true;
+  }
+
+  private void reserveSpace(SpaceReserve reserve, Ports ports, GuestScheduler scheduler) {
+    if (!retired && ports.cluster().member().isPresent()) {
+      reserve.update(
+          scheduler.status().stream()
+              .map(guest -> guest.record())
+              .filter(
+                  it -> it.wantsFailover() && it.run().machine().equals(ports.settings().machine()))
+              .toList());
+    }
   }
 
   private void readCluster(GuestScheduler scheduler, ClusterOverview shown) throws IOException {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.record;
 
+import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.client.Halt;
@@ -357,6 +358,14 @@ public record GuestRecord(
         .distinct()
         .limit(MAX_FORMER)
         .toList();
+  }
+
+  /**
+   * Returns the name of the lease that lets only one host restart the guest. It is named like the
+   * lease of a disk, so that a cleanup removes it when the guest no longer wants a failover.
+   */
+  public String claimLease() {
+    return LeaseName.ofPath("restart of " + uuid());
   }
 
   /** Whether the guest is to be restarted if its leases say that it is lost. */

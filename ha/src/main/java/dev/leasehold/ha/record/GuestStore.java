@@ -72,7 +72,7 @@ import java.util.stream.Collectors;
 public final class GuestStore implements GuestRecords {
   private static final RecordKind OFFER_KIND = new RecordKind("offer", 1);
 
-  private static final String HOST = "host-";
+  static final String HOST = "host-";
   private static final String POLICY = "pause-";
 
   /** A survey names at most this many refused files. */
@@ -349,6 +349,11 @@ public final class GuestStore implements GuestRecords {
   /** The directory or the device that has the records, for messages. */
   public String directory() {
     return directory.describe("");
+  }
+
+  /** See {@link Records#reserveSpace}. Needs no key. */
+  public void reserveSpace() throws IOException {
+    directory.reserveSpace();
   }
 
   // ---- guests ----

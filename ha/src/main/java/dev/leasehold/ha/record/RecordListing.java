@@ -117,7 +117,7 @@ final class RecordListing {
 
   private void writeMark() {
     try {
-      directory.replace(MARK, UUID.randomUUID().toString().getBytes(StandardCharsets.US_ASCII));
+      directory.renew(MARK, UUID.randomUUID().toString().getBytes(StandardCharsets.US_ASCII));
     } catch (IOException e) {
       // The change itself has succeeded, and the next listing of each daemon finds it.
     }

@@ -69,6 +69,9 @@ record SealedFiles(Records directory, ClusterKey key, UUID cluster) {
         in -> {
           byte[] sealedHead = sealedHead(in);
           byte[] head = key.open(contextOf(name), sealedHead);
+          if (isRenewed(name)) {
+            return new Unsealed(head, new byte[0], sealedHead);
+          }
           byte[] body = in.readNBytes(ClusterKey.sealedLength(GuestArchive.MAX_BYTES));
           return new Unsealed(head, key.open(sealedHead, body), sealedHead);
         });
@@ -183,8 +186,20 @@ record SealedFiles(Records directory, ClusterKey key, UUID cluster) {
     ByteBuffer file =
         ByteBuffer.allocate(FORMAT.length + Integer.BYTES + sealedHead.length + sealedBody.length);
     file.put(FORMAT).putInt(sealedHead.length).put(sealedHead).put(sealedBody);
-    directory.replace(fileName, file.array());
+    if (isRenewed(fileName)) {
+      directory.renew(fileName, file.array());
+    } else {
+      directory.replace(fileName, file.array());
+    }
     return sealedHead;
+  }
+
+  /**
+   * Whether a file is written by {@link Records#renew}. Offers and replies are, because one daemon
+   * rewrites them all the time. They have no body, and any bytes may follow their head.
+   */
+  private static boolean isRenewed(String name) {
+    return name.startsWith(GuestStore.HOST) || name.startsWith(Requests.REPLIES);
   }
 
   private byte[] contextOf(String name) {

@@ -58,6 +58,11 @@ public final class FileSystemCalls {
     return callInt("fallocate", fd, 0, 0, size);
   }
 
+  /** ftruncate(2). */
+  public static int ftruncate(int fd, long size) {
+    return callInt("ftruncate", fd, size);
+  }
+
   /** fchmod(2). */
   public static int fchmod(int fd, int mode) {
     return callInt("fchmod", fd, mode);
