@@ -7,12 +7,12 @@ import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.ha.control.GuestEvent;
-import dev.leasehold.ha.control.GuestNotes;
 import dev.leasehold.ha.control.GuestScheduler;
-import dev.leasehold.ha.control.Ports;
-import dev.leasehold.ha.control.RecordProblem;
-import dev.leasehold.ha.control.StoreLoss;
+import dev.leasehold.ha.ports.GuestEvent;
+import dev.leasehold.ha.ports.GuestNotes;
+import dev.leasehold.ha.ports.Ports;
+import dev.leasehold.ha.ports.RecordProblem;
+import dev.leasehold.ha.ports.StoreLoss;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
@@ -44,7 +44,7 @@ final class DemoFailover implements Ports.DaemonPort {
    * @param state a directory of this host's own
    */
   DemoFailover(
-      String host, Path state, GuestStore store, StoreWatch cluster, DemoLibvirt.Restarter starter)
+      String host, Path state, GuestStore store, StoreWatch cluster, DemoLibvirt.Starter starter)
       throws IOException {
     DemoLibvirt libvirt = new DemoLibvirt(starter);
     Ports.Settings settings =

@@ -23,7 +23,7 @@ import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.engine.resource.CreatePolicy;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.ResourceLocation;
-import dev.leasehold.ha.control.RecordedLeases;
+import dev.leasehold.ha.ports.OwnLeases;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
@@ -245,7 +245,7 @@ final class DemoHost implements AutoCloseable {
             GuestRecord.End.NONE,
             Optional.empty(),
             false),
-        RecordedLeases.heldBy(pid, clusterWatch.ownLeases()));
+        OwnLeases.heldBy(pid, clusterWatch.ownLeases()));
   }
 
   private String guestState() {

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.demo;
 
-import dev.leasehold.ha.control.FirmwareChoice;
-import dev.leasehold.ha.control.FirmwareFiles;
-import dev.leasehold.ha.control.FirmwareNotes;
-import dev.leasehold.ha.control.GuestNote;
-import dev.leasehold.ha.control.GuestProcess;
-import dev.leasehold.ha.control.GuestStarts;
-import dev.leasehold.ha.control.LocalDefinitions;
-import dev.leasehold.ha.control.LocalProcesses;
+import dev.leasehold.ha.ports.FirmwareChoice;
+import dev.leasehold.ha.ports.FirmwareFiles;
+import dev.leasehold.ha.ports.FirmwareNotes;
+import dev.leasehold.ha.ports.GuestNote;
+import dev.leasehold.ha.ports.GuestProcess;
+import dev.leasehold.ha.ports.GuestStarts;
+import dev.leasehold.ha.ports.LocalDefinitions;
+import dev.leasehold.ha.ports.LocalProcesses;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestArchive;
@@ -36,7 +36,7 @@ import java.util.function.Consumer;
  *
  * @param starter starts the guest
  */
-record DemoLibvirt(DemoLibvirt.Restarter starter)
+record DemoLibvirt(DemoLibvirt.Starter starter)
     implements LocalProcesses,
         LocalDefinitions,
         GuestStarts,
@@ -46,7 +46,7 @@ record DemoLibvirt(DemoLibvirt.Restarter starter)
 
   /** Starts the demo's guest. */
   @FunctionalInterface
-  interface Restarter {
+  interface Starter {
     void start() throws LibvirtException;
   }
 
@@ -56,7 +56,13 @@ record DemoLibvirt(DemoLibvirt.Restarter starter)
   }
 
   @Override
-  public void run(BooleanSupplier isWaitingForStorage) throws LibvirtException {
+  public GuestWatch.Ending endingOf(LibvirtException refusal) {
+    return GuestWatch.Ending.START_FAILED;
+  }
+
+  @Override
+  public void run(BooleanSupplier isWaitingForStorage, BooleanSupplier isCalledOff)
+      throws LibvirtException {
     starter.start();
   }
 

@@ -14,16 +14,12 @@ import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
-import dev.leasehold.ha.control.ClusterSnapshot;
-import dev.leasehold.ha.control.Decision;
-import dev.leasehold.ha.control.GuestReason;
 import dev.leasehold.ha.control.GuestScheduler;
-import dev.leasehold.ha.control.GuestState;
-import dev.leasehold.ha.control.Ports;
-import dev.leasehold.ha.control.RecordProblem;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.Homes;
 import dev.leasehold.ha.placement.Placement;
+import dev.leasehold.ha.ports.Ports;
+import dev.leasehold.ha.ports.RecordProblem;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
@@ -31,6 +27,10 @@ import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.PublishedGuests;
 import dev.leasehold.ha.record.PublishedGuests.Listed;
+import dev.leasehold.ha.rules.ClusterSnapshot;
+import dev.leasehold.ha.rules.Decision;
+import dev.leasehold.ha.rules.GuestReason;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.ProcFile;
 import dev.leasehold.ondisk.HostNames;
@@ -283,7 +283,11 @@ public final class ClusterOverview {
         report.addDeletedGuest(guest.record().guest().name());
       }
       if (guest.decision().isShutdownOverdue()) {
-        report.addProblem(ProblemKind.GUEST_NOT_SHUT_DOWN.ofGuest(guest.record().guest().name()).with(Field.HOST, guest.record().run().host()).because(guest.decision().message(ports.daemon()::shown)));
+        report.addProblem(
+            ProblemKind.GUEST_NOT_SHUT_DOWN
+                .ofGuest(guest.record().guest().name())
+                .with(Field.HOST, guest.record().run().host())
+                .because(guest.decision().message(ports.daemon()::shown)));
       }
       if (guest.isDown(ports.clock().bootNanos(), ports.settings().rebootWait())) {
         Problem lost = down(guest.record(), guest.decision().message(ports.daemon()::shown));
@@ -486,9 +490,9 @@ public final class ClusterOverview {
     return switch (state) {
       case RUNNING -> Optional.of(Guest.State.RUNNING);
       case STOPPING -> Optional.of(Guest.State.STOPPING);
- case MIGRATING -> Optional.of(Guest.State.MIGRATING);
- case MOVING_COLD -> Optional.of(Guest.State.MOVING_COLD);
- case PAUSED -> Optional.of(Guest.State.PAUSED);
+      case MIGRATING -> Optional.of(Guest.State.MIGRATING);
+      case MOVING_COLD -> Optional.of(Guest.State.MOVING_COLD);
+      case PAUSED -> Optional.of(Guest.State.PAUSED);
       case STOPPED -> Optional.of(Guest.State.STOPPED);
       case FAILING_OVER -> Optional.of(Guest.State.FAILING_OVER);
       case WAITING_FOR_FENCING -> Optional.of(Guest.State.WAITING_FOR_FENCING);

@@ -2,7 +2,7 @@
 package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.store.LeaseStore;
-import dev.leasehold.ha.control.Ports;
+import dev.leasehold.ha.ports.Ports;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.storage.StorageException;

@@ -4,14 +4,14 @@ package dev.leasehold.daemon.failover;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.Liveness;
-import dev.leasehold.ha.control.Decision;
-import dev.leasehold.ha.control.GuestReason;
-import dev.leasehold.ha.control.GuestState;
 import dev.leasehold.ha.record.Bulletin;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.Verdicts;
+import dev.leasehold.ha.rules.Decision;
+import dev.leasehold.ha.rules.GuestReason;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Member;
 import java.time.Duration;
 import java.time.Instant;

@@ -8,7 +8,7 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
-import dev.leasehold.ha.control.Ports;
+import dev.leasehold.ha.ports.Ports;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.lease.Member;

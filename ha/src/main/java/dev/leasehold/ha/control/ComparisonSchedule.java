@@ -2,8 +2,14 @@
 package dev.leasehold.ha.control;
 
 import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.ha.ports.GuestNote;
+import dev.leasehold.ha.ports.GuestProcess;
+import dev.leasehold.ha.ports.LocalDefinitions;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.ha.recorder.ClusterReader;
+import dev.leasehold.ha.rules.Departure;
+import dev.leasehold.ha.rules.GuestView;
 import dev.leasehold.libvirt.client.Halt;
 import java.time.Duration;
 import java.util.List;

@@ -3,8 +3,17 @@ package dev.leasehold.ha.control;
 
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.ha.ports.GuestEvent;
+import dev.leasehold.ha.ports.GuestNote;
+import dev.leasehold.ha.ports.GuestNotes;
+import dev.leasehold.ha.ports.GuestProcess;
+import dev.leasehold.ha.ports.GuestStarts;
+import dev.leasehold.ha.ports.LocalDefinitions;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.PathLinks;
+import dev.leasehold.ha.rules.AutostartRules;
+import dev.leasehold.ha.worker.ProcessGate;
+import dev.leasehold.ha.worker.Restarter;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -103,8 +112,8 @@ public final class DelayedAutostart {
       return;
     }
     try {
-      GuestProcess described = process.orElseThrow(() -> StartGate.unreadableStatus(guest));
-      StartGate.refuseForeignFiles(described, List.of(), List.of());
+      GuestProcess described = process.orElseThrow(() -> ProcessGate.unreadableStatus(guest));
+      ProcessGate.refuseForeignFiles(described, List.of(), List.of());
       List<PathLinks> _ = described.links(Optional.empty());
     } catch (LeaseFailure e) {
       refusal = Optional.of(e.message());

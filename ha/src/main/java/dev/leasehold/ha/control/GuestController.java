@@ -1,18 +1,46 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
-import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.control.ComparisonSchedule.Inputs;
+import dev.leasehold.ha.ports.GuestEvent;
+import dev.leasehold.ha.ports.GuestNote;
+import dev.leasehold.ha.ports.GuestProcess;
+import dev.leasehold.ha.ports.LocalDefinitions;
+import dev.leasehold.ha.ports.LocalProcesses;
+import dev.leasehold.ha.ports.Ports;
+import dev.leasehold.ha.ports.RecordProblem;
+import dev.leasehold.ha.ports.StoreLoss;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecord.Run;
 import dev.leasehold.ha.record.GuestRecord.Traits;
+import dev.leasehold.ha.record.Request;
+import dev.leasehold.ha.recorder.ClusterReader;
+import dev.leasehold.ha.recorder.DefinitionRecorder;
+import dev.leasehold.ha.recorder.GuestLedger;
+import dev.leasehold.ha.recorder.RunRecorder;
+import dev.leasehold.ha.recorder.SnapshotReturn;
+import dev.leasehold.ha.recorder.StopRecorder;
+import dev.leasehold.ha.rules.Action;
+import dev.leasehold.ha.rules.ClusterSnapshot;
+import dev.leasehold.ha.rules.Decision;
+import dev.leasehold.ha.rules.Downtime;
+import dev.leasehold.ha.rules.Examination;
+import dev.leasehold.ha.rules.GuestMachine;
+import dev.leasehold.ha.rules.GuestReason;
+import dev.leasehold.ha.rules.GuestView;
+import dev.leasehold.ha.rules.Stage;
+import dev.leasehold.ha.rules.StartPurpose;
+import dev.leasehold.ha.worker.LeftoverRemoval;
+import dev.leasehold.ha.worker.ProcessGate;
+import dev.leasehold.ha.worker.Restarter;
+import dev.leasehold.ha.worker.StageWorkers;
+import dev.leasehold.ha.worker.StartResult;
+import dev.leasehold.ha.worker.Upkeep;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.client.GuestWatch;
-import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.Guest;
-import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
@@ -21,19 +49,18 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
  * The one driver of a guest on this host, whichever host that guest runs on. It collects a {@link
  * GuestView}, has {@link GuestMachine} decide, hands the blocking calls to workers, and takes their
- * results. The guest has at most one worker for its {@link Upkeep} and one for its orders, so a guest
- * whose disk hangs can still be destroyed, and holds up none of the other guests.
+ * results. The guest has at most one worker for its {@link Upkeep} and one for its orders, so a
+ * guest whose disk hangs can still be destroyed, and holds up none of the other guests.
  *
  * <p>The state of a controller changes only under the scheduler's monitor, and nothing there waits
  * for shared storage. Any task may read the volatile fields.
  */
-final class GuestController implements StartGate.Driver, StartCandidate {
+final class GuestController implements ProcessGate.Driver, StartCandidate {
 
   /** The most stages through which the guest's orders pass in one round. */
   private static final int MAX_STAGES = 20;
@@ -60,9 +87,9 @@ final class GuestController implements StartGate.Driver, StartCandidate {
   private final StopRecorder stops;
   private final DefinitionRecorder unrun;
   private final Upkeep upkeep;
- private final OrderDriver orders;
- private final Restarter restarter;
-  private final StartGate gate;
+  private final OrderDriver orders;
+  private final Restarter restarter;
+  private final ProcessGate gate;
   private final LeftoverRemoval leftover;
   private final ComparisonSchedule comparisons;
 
@@ -78,7 +105,7 @@ final class GuestController implements StartGate.Driver, StartCandidate {
   private long pausedUntil;
 
   private Optional<Examination> examination = Optional.empty();
- private GuestView.Attempts attempts = GuestView.Attempts.NONE;
+  private GuestView.Attempts attempts = GuestView.Attempts.NONE;
   private Optional<Integer> killed = Optional.empty();
   private Optional<Integer> autostartEnabledFor = Optional.empty();
   private String images = "";
@@ -107,8 +134,6 @@ final class GuestController implements StartGate.Driver, StartCandidate {
   /** The rank of a name. Ranking matches patterns, which is slow. */
   private record Ranked(String name, int rank) {}
 
-
-
   GuestController(UUID uuid, GuestNote note, Shared shared) {
     this.uuid = uuid;
     this.ports = shared.ports();
@@ -120,8 +145,16 @@ final class GuestController implements StartGate.Driver, StartCandidate {
     this.unrun = new DefinitionRecorder(ports, ledger, cluster);
     this.restarter = new Restarter(ports, ledger, cluster, this::isStopOrdered);
     this.leftover = new LeftoverRemoval(ports, ledger);
-    this.gate = new StartGate(ports, this, restarter, leftover, ledger, runs, cluster);
-    this.upkeep = new Upkeep(ports, ledger, new Upkeep.Recorders(runs, stops, unrun, new SnapshotReturn(ports, ledger, stops)), restarter, gate, leftover, shared.host());
+    this.gate = new ProcessGate(ports, this, restarter, leftover, ledger, runs, cluster);
+    this.upkeep =
+        new Upkeep(
+            ports,
+            ledger,
+            new Upkeep.Recorders(runs, stops, unrun, new SnapshotReturn(ports, ledger, stops)),
+            restarter,
+            gate,
+            leftover,
+            shared.host());
     this.orders = new OrderDriver(uuid, shared, ledger, new StageWorkers(restarter, gate));
     // A start of the daemon must not pass for the withdrawal of a wish.
     orders.publishDeparture();
@@ -131,38 +164,37 @@ final class GuestController implements StartGate.Driver, StartCandidate {
 
   // ---- what is known ----
 
-@Override
-public UUID uuid() {
+  @Override
+  public UUID uuid() {
     return uuid;
   }
 
-  StartGate gate() {
+  ProcessGate gate() {
     return gate;
   }
 
-@Override
-public Optional<Decision> decision() {
+  @Override
+  public Optional<Decision> decision() {
     return decided.map(Decided::decision);
   }
 
   @Override
   public Optional<StartPurpose> startPurpose() {
     boolean isRequested =
-        orders.first().filter(it -> it.is(Request.Kind.START) && it.stage() == Stage.STARTING).isPresent();
+        orders
+            .first()
+            .filter(it -> it.is(Request.Kind.START) && it.stage() == Stage.STARTING)
+            .isPresent();
     return isRequested ? Optional.of(StartPurpose.REQUEST) : inProgress.startPurpose();
   }
 
-  
-
-@Override
-public boolean isStarting() {
+  @Override
+  public boolean isStarting() {
     return startPurpose().isPresent();
   }
 
-  
-
-@Override
-public boolean isStartRequested() {
+  @Override
+  public boolean isStartRequested() {
     return orders.first().filter(it -> it.is(Request.Kind.START)).isPresent();
   }
 
@@ -175,10 +207,8 @@ public boolean isStartRequested() {
     return ledger.note();
   }
 
-  
-
-@Override
-public Optional<GuestRecord> record() {
+  @Override
+  public Optional<GuestRecord> record() {
     return ledger.record();
   }
 
@@ -192,63 +222,59 @@ public Optional<GuestRecord> record() {
     return ledger.record().or(() -> note().outage().map(GuestNote.Outage::run));
   }
 
-@Override
-public String name() {
+  @Override
+  public String name() {
     return shownRecord()
         .map(it -> it.guest().name())
         .or(() -> note().autostart().map(GuestNote.Autostart::name))
         .or(() -> observed.process().map(it -> it.guest().name()))
-        .or(unrun::definedName).orElse(uuid.toString()); }
+        .or(unrun::definedName)
+        .orElse(uuid.toString());
+  }
 
-  
-
-@Override
-public long memory() {
+  @Override
+  public long memory() {
     return record().map(it -> it.guest().memory()).orElse(0L);
   }
 
   /** Returns the MiB that the guest takes on this host: it has a process, or is being started. */
   long committedMemory() {
-    return process().map(GuestProcess::memory).orElseGet(() -> isStarting() ? memory() : 0); }
+    return process().map(GuestProcess::memory).orElseGet(() -> isStarting() ? memory() : 0);
+  }
 
-  
-
-@Override
-public long reservedMemory() {
+  @Override
+  public long reservedMemory() {
     boolean comesBack =
         isStartPending()
             || record()
-                .filter(it -> ports.ranHere(it) && it.wantsFailover() && it.run().end() != End.MIGRATED)
+                .filter(
+                    it -> ports.ranHere(it) && it.wantsFailover() && it.run().end() != End.MIGRATED)
                 .isPresent();
-    return comesBack && !hasProcess() && decision().filter(Decision::isDown).isEmpty() ? memory() : committedMemory();
+    return comesBack && !hasProcess() && decision().filter(Decision::isDown).isEmpty()
+        ? memory()
+        : committedMemory();
   }
 
-  
-
-@Override
-public boolean isStartPending() {
+  @Override
+  public boolean isStartPending() {
     GuestNote note = note();
     return note.autostart().isPresent() || note.outage().isPresent();
   }
 
-  
-
-@Override
-public boolean lacksStorage() {
+  @Override
+  public boolean lacksStorage() {
     return ports.definitions().lacksStorage(name());
   }
 
-  
-
-@Override
-public boolean startsAtBoot() {
+  @Override
+  public boolean startsAtBoot() {
     Optional<Member> ranAs = record().filter(ports::ranHere).map(it -> it.run().member());
     return note().autostart().isPresent()
         || (ranAs.isPresent() && !ranAs.equals(ports.cluster().member()));
   }
 
-@Override
-public Optional<GuestProcess> process() {
+  @Override
+  public Optional<GuestProcess> process() {
     return observed.process();
   }
 
@@ -404,7 +430,9 @@ public Optional<GuestProcess> process() {
             .process()
             .filter(it -> !it.isSuspended() && !it.isStarting())
             .filter(it -> heldByPid.containsKey(it.guest().pid()));
-    if (stopped.isEmpty() || isStopOrdered() || runs.written(stopped.get().guest().pid())
+    if (stopped.isEmpty()
+        || isStopOrdered()
+        || runs.written(stopped.get().guest().pid())
             .filter(GuestRecord::wantsFailover)
             .isPresent()) {
       return;
@@ -434,10 +462,8 @@ public Optional<GuestProcess> process() {
 
   // ---- the scheduler's side: one round ----
 
-  
-
-@Override
-public int rank() {
+  @Override
+  public int rank() {
     String name = name();
     if (ranked.filter(it -> it.name().equals(name)).isEmpty()) {
       ranked = Optional.of(new Ranked(name, ports.settings().restarts().rank(name)));
@@ -456,7 +482,8 @@ public int rank() {
         && inProgress == Action.NONE
         && observed.process().isEmpty()
         && record().isEmpty()
-        && orders.first().isEmpty() && !unrun.isDefined()
+        && orders.first().isEmpty()
+        && !unrun.isDefined()
         && note().equals(GuestNote.NONE);
   }
 
@@ -470,7 +497,8 @@ public int rank() {
     isDirty = false;
     askWhyEnded();
     boolean wasStarting = isStarting();
- if (!wasStarting) { restarter.expireRestart();
+    if (!wasStarting) {
+      restarter.expireRestart();
     }
     if (observed.process().isEmpty()) {
       runs.heldFirmware().releaseUnlessNeeded(uuid, record());
@@ -484,14 +512,22 @@ public int rank() {
       orders.publishDeparture();
       inputs = inputsOfRecord(snapshot, definitions);
       GuestView.Comparison comparison =
-          inputs.map(it -> comparisons.urgency(it, here.nanos())).orElse(GuestView.Comparison.NOT_DUE);
+          inputs
+              .map(it -> comparisons.urgency(it, here.nanos()))
+              .orElse(GuestView.Comparison.NOT_DUE);
       view = view(here, snapshot, comparison, queue.turnOf(this, snapshot));
       next = GuestMachine.decide(view);
       // A daemon that is about to exit leaves the orders to the next daemon.
-    } while (next.step().isPresent() && !here.isRetired() && orders.apply(next.step().get(), view) && ++stages < MAX_STAGES);
+    } while (next.step().isPresent()
+        && !here.isRetired()
+        && orders.apply(next.step().get(), view)
+        && ++stages < MAX_STAGES);
     enter(view, next);
     boolean begins =
-        next.action() != Action.NONE && inProgress == Action.NONE && stages < MAX_STAGES && here.nanos() - pausedUntil >= 0;
+        next.action() != Action.NONE
+            && inProgress == Action.NONE
+            && stages < MAX_STAGES
+            && here.nanos() - pausedUntil >= 0;
     if (next.action() == Action.KILL) {
       // The kill must not wait for an action that hangs.
       kill(observed.process().orElseThrow().guest());
@@ -511,7 +547,9 @@ public int rank() {
   private boolean isTimeDependent(Decision next, Optional<ClusterSnapshot> snapshot) {
     GuestNote note = note();
     Optional<GuestRecord> unstopped = record().filter(it -> it.run().end() != End.ON_PURPOSE);
-    return next.downtime().isPresent() || next.step().isPresent() || next.reason() == GuestReason.RUNS_UNRECORDED
+    return next.downtime().isPresent()
+        || next.step().isPresent()
+        || next.reason() == GuestReason.RUNS_UNRECORDED
         || next.reason() == GuestReason.MIGRATION_UNRECORDED
         || isStartPending()
         || leftover.isPending()
@@ -533,7 +571,7 @@ public int rank() {
     GuestNote.Cause cause =
         switch (answer.get()) {
           case INTENDED -> GuestNote.Cause.ON_PURPOSE;
- case DESTROYED -> GuestNote.Cause.DESTROYED;
+          case DESTROYED -> GuestNote.Cause.DESTROYED;
           case START_FAILED -> isRescue ? GuestNote.Cause.CRASHED : GuestNote.Cause.START_FAILED;
           case MIGRATED -> GuestNote.Cause.MIGRATED;
           case CRASHED -> GuestNote.Cause.CRASHED;
@@ -579,13 +617,30 @@ public int rank() {
             .map(
                 it ->
                     new GuestView.LocalProcess(
-                        it.id(), it.guest().name(), it.isStarting(), it.isRunning(), it.isSuspended(), it.isPaused(), it.migrates(), runs.haltOf(it.guest()), observed.leases().size(),
+                        it.id(),
+                        it.guest().name(),
+                        it.isStarting(),
+                        it.isRunning(),
+                        it.isSuspended(),
+                        it.isPaused(),
+                        it.migrates(),
+                        runs.haltOf(it.guest()),
+                        observed.leases().size(),
                         runs.written(it.guest().pid())));
     boolean hasEnabledAutostart = running.map(it -> it.id().pid()).equals(autostartEnabledFor);
     GuestView.Progress progress =
         new GuestView.Progress(
             decision(), inProgress, comparison, hasEnabledAutostart, leftover.isDue(), attempts);
-    return new GuestView(here, snapshot, record(), running, note(), examination, progress, turn, orders.view(name()));
+    return new GuestView(
+        here,
+        snapshot,
+        record(),
+        running,
+        note(),
+        examination,
+        progress,
+        turn,
+        orders.view(name()));
   }
 
   /**
@@ -676,7 +731,8 @@ public int rank() {
       case Upkeep.Failed failed -> {
         pauseAfterFailure(failed.cause());
         if (wasRestart) {
-          noteAttempt(view.progress().attempts(), new StartResult.Failed(Reason.of(failed.cause())));
+          noteAttempt(
+              view.progress().attempts(), new StartResult.Failed(Reason.of(failed.cause())));
         }
       }
     }
@@ -684,11 +740,16 @@ public int rank() {
 
   /** Sets the time of the next attempt to start a lost guest. */
   private void noteAttempt(GuestView.Attempts before, StartResult start) {
-    Optional<String> failure = start instanceof StartResult.Failed failed ? Optional.of(failed.error()) : Optional.empty();
+    Optional<String> failure =
+        start instanceof StartResult.Failed failed ? Optional.of(failed.error()) : Optional.empty();
     int failures = before.failures() + (failure.isPresent() ? 1 : 0);
     long pause =
-        Math.min(RETRY_DELAY.toNanos() << Math.min(failures, Byte.SIZE), (lacksStorage() ? FOR_STORAGE : MAX_PAUSE).toNanos());
-    attempts = new GuestView.Attempts(failures, failure.or(before::failure), Optional.of(ports.nanos() + pause));
+        Math.min(
+            RETRY_DELAY.toNanos() << Math.min(failures, Byte.SIZE),
+            (lacksStorage() ? FOR_STORAGE : MAX_PAUSE).toNanos());
+    attempts =
+        new GuestView.Attempts(
+            failures, failure.or(before::failure), Optional.of(ports.nanos() + pause));
   }
 
   /** Pauses after a failed decision or action. A fault of the storage is reported elsewhere. */
@@ -708,19 +769,19 @@ public int rank() {
   // ---- the gate's side ----
 
   @Override
- public long room() {
- return shared.roomFor().applyAsLong(uuid);
-}
+  public long room() {
+    return shared.roomFor().applyAsLong(uuid);
+  }
 
-@Override
- public void catchUpBefore(Guest next) {
+  @Override
+  public void catchUpBefore(Guest next) {
     if (observed.process().filter(it -> it.guest().pid() != next.pid()).isPresent()) {
       shared.observe().run();
     }
   }
 
   @Override
- public void expectArrival(Guest guest) {
+  public void expectArrival(Guest guest) {
     arrival =
         Optional.of(
             new Arrival(guest, record().filter(GuestRecord::isListed).map(it -> it.run().host())));

@@ -7,10 +7,29 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.ha.ports.GuestNote;
+import dev.leasehold.ha.ports.GuestProcess;
+import dev.leasehold.ha.ports.LocalProcesses;
+import dev.leasehold.ha.ports.OwnLeases;
+import dev.leasehold.ha.ports.Ports;
+import dev.leasehold.ha.ports.RecordProblem;
+import dev.leasehold.ha.ports.StoreLoss;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.Policy;
+import dev.leasehold.ha.recorder.ClusterReader;
+import dev.leasehold.ha.recorder.PackingSlots;
+import dev.leasehold.ha.rules.Attempt;
+import dev.leasehold.ha.rules.ClusterSnapshot;
+import dev.leasehold.ha.rules.Decision;
+import dev.leasehold.ha.rules.GuestReason;
+import dev.leasehold.ha.rules.GuestState;
+import dev.leasehold.ha.rules.GuestView;
+import dev.leasehold.ha.rules.RecordedLeases;
+import dev.leasehold.ha.rules.StartAdvice;
+import dev.leasehold.ha.worker.ProcessGate;
+import dev.leasehold.ha.worker.Work;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.leases.Guest;
@@ -30,7 +49,6 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.stream.Stream;
 
 /**
  * Has one {@link GuestController} for each guest that this host knows, and gives each its turn. A
@@ -39,7 +57,9 @@ import java.util.stream.Stream;
  *
  * <p>Two tasks drive it, each about twice a second. One calls {@link #readCluster}, which blocks
  * for as long as the storage does. The other calls {@link #round}, which never waits for shared
- * storage, so the ends of guests are noted even in an outage. Only a round changes the state of a guest, except that a call of libvirt may have the processes observed earlier. Any task may call the other methods.
+ * storage, so the ends of guests are noted even in an outage. Only a round changes the state of a
+ * guest, except that a call of libvirt may have the processes observed earlier. Any task may call
+ * the other methods.
  */
 public final class GuestScheduler {
   /** How often the leases of all processes are listed while no process changes. */
@@ -59,7 +79,7 @@ public final class GuestScheduler {
   private final Map<UUID, GuestController> controllers = new ConcurrentHashMap<>();
   private final StartQueue queue;
   private final OrderBook book;
- private final RequestDesk desk;
+  private final RequestDesk desk;
 
   /** What the engine and the workers have reported, for the next round. */
   private final Queue<Runnable> news = new ConcurrentLinkedQueue<>();
@@ -130,7 +150,15 @@ public final class GuestScheduler {
                     .filter(it -> it.lost().isPresent() && nanos - it.since() >= planned)
                     .isPresent();
             case UNKNOWN -> hasHa && decision.reason() == GuestReason.CRASH_UNRECORDED;
-            case RUNNING, STOPPING, MIGRATING, MOVING_COLD, STOPPED, WAITING_FOR_HOST, ACTIVE, DELETED -> false;
+            case RUNNING,
+                STOPPING,
+                MIGRATING,
+                MOVING_COLD,
+                STOPPED,
+                WAITING_FOR_HOST,
+                ACTIVE,
+                DELETED ->
+                false;
           };
     }
   }
@@ -146,13 +174,24 @@ public final class GuestScheduler {
     if (ports.requests().isPresent()) {
       desk.restore();
     }
-    this.shared = new Shared(ports, cluster, new PackingSlots(ports), book, this::host, () -> isRetired, wakeSignal::raise, news::add, this::observeProcesses, this::roomFor);
+    this.shared =
+        new Shared(
+            ports,
+            cluster,
+            new PackingSlots(ports),
+            book,
+            this::host,
+            () -> isRetired,
+            wakeSignal::raise,
+            news::add,
+            this::observeProcesses,
+            this::roomFor);
     this.queue = new StartQueue(ports, controllers.values());
     ports
         .notes()
         .readAll(ports.definitions(), ports::warn)
         .forEach((guest, note) -> controllers.put(guest, new GuestController(guest, note, shared)));
-    }
+  }
 
   private GuestController controllerOf(UUID guest) {
     return controllers.computeIfAbsent(
@@ -204,9 +243,11 @@ public final class GuestScheduler {
         ports.starts().canCallLibvirt(),
         isRetired,
         ports.starts().hasLibvirtAnswered(),
-        ports.daemon().losses(), ports.cluster().extended(Duration.ZERO, Work.TRANSFERS_IN_STEP)); }
+        ports.daemon().losses(),
+        ports.cluster().extended(Duration.ZERO, Work.TRANSFERS_IN_STEP));
+  }
 
- // ---- the two tasks ----
+  // ---- the two tasks ----
 
   /**
    * Reads the hosts, the records and the policies, if that is due, and has the requests served.
@@ -249,9 +290,10 @@ public final class GuestScheduler {
 
   private void serveRequests(boolean mayHaveNews) {
     if (isRetired || ports.requests().isEmpty()) {
- return;
-}
- try { desk.serve(mayHaveNews);
+      return;
+    }
+    try {
+      desk.serve(mayHaveNews);
     } catch (IOException e) {
       // Failover does not depend on this, and the command that waits says that it has no reply.
       ports.debug("requests are not served: " + Reason.of(e));
@@ -297,7 +339,7 @@ public final class GuestScheduler {
       next.run();
     }
     observeProcesses();
-    
+
     cluster.checkAge();
     cluster.last().ifPresent(this::apply);
     Optional<ClusterSnapshot> snapshot = cluster.snapshot();
@@ -305,10 +347,10 @@ public final class GuestScheduler {
     long definitions = ports.definitions().version();
     markAllDirtyOnChange(host, snapshot, definitions);
     if (!isRetired) {
- book.beginRound(new BookedGuests());
-}
- book.guests().forEach(guest -> controllerOf(guest).markDirty());
- List<GuestController> due = new ArrayList<>();
+      book.beginRound(new BookedGuests());
+    }
+    book.guests().forEach(guest -> controllerOf(guest).markDirty());
+    List<GuestController> due = new ArrayList<>();
     for (GuestController guest : controllers.values()) {
       if (guest.isDue(host.nanos())) {
         due.add(guest);
@@ -358,7 +400,7 @@ public final class GuestScheduler {
     if (mayHaveChanged || now - leasesListedAt >= LIST_LEASES.toNanos()) {
       haveLeasesChanged = false;
       leasesListedAt = now;
-      Map<Integer, List<RecordedLease>> held = RecordedLeases.byPid(ports.cluster().ownLeases());
+      Map<Integer, List<RecordedLease>> held = OwnLeases.byPid(ports.cluster().ownLeases());
       Map<UUID, GuestProcess> byGuest = new LinkedHashMap<>();
       // QEMU's user can invent a second process of a guest, but no lease for it.
       processes.forEach(
@@ -431,7 +473,7 @@ public final class GuestScheduler {
   // ---- libvirt's calls ----
 
   /** Returns the gate that checks the start of a process. */
-  public StartGate gateOf(Guest guest) {
+  public ProcessGate gateOf(Guest guest) {
     return askedController(guest.uuid()).gate();
   }
 
@@ -477,7 +519,7 @@ public final class GuestScheduler {
             .filter(it -> StoreAddress.isStore(it.where().id().lockspace().toString()))
             .map(LeaseSnapshot::member)
             .findFirst();
-    Map<Integer, List<RecordedLease>> held = RecordedLeases.byPid(leases);
+    Map<Integer, List<RecordedLease>> held = OwnLeases.byPid(leases);
     member.ifPresent(
         me ->
             reportInNextRound(
@@ -520,9 +562,7 @@ public final class GuestScheduler {
   public boolean isAnyStarting() {
     return controllers.values().stream()
         .anyMatch(
-            it ->
-                it.isStarting()
-                    || it.process().filter(GuestProcess::isStarting).isPresent());
+            it -> it.isStarting() || it.process().filter(GuestProcess::isStarting).isPresent());
   }
 
   /** Returns the pids of the guests with a connected agent, if other hosts may wait for those. */

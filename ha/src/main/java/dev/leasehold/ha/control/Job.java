@@ -7,6 +7,9 @@ import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.ha.record.Reply;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
+import dev.leasehold.ha.rules.Order;
+import dev.leasehold.ha.rules.Stage;
+import dev.leasehold.ha.worker.MovePlanner;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -16,7 +19,6 @@ import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.stream.Stream;
-
 
 /**
  * A request that this daemon has taken, with its {@link Order}s and its outcomes. It decides
@@ -63,8 +65,10 @@ final class Job {
   /** Reads a job that an earlier daemon has saved. */
   static Job restore(byte[] saved, long now) throws DamagedRecordException {
     Fields fields = KIND.decode(saved);
-    Job job = new Job(Request.of(fields.items("request").getFirst()), fields.get("taken", Long::parseLong));
- job.changedAt = now;
+    Job job =
+        new Job(
+            Request.of(fields.items("request").getFirst()), fields.get("taken", Long::parseLong));
+    job.changedAt = now;
     Reply reply = Reply.of(fields.items("reply").getFirst());
     job.outcomes.addAll(reply.outcomes());
     job.isFinal = reply.isFinal();
@@ -81,7 +85,8 @@ final class Job {
         new Fields()
             .putItems("request", List.of(request.fields()))
             .putItems("reply", List.of(reply().fields()))
-            .put("taken", takenAt).put("cancelled", isCancelled)
+            .put("taken", takenAt)
+            .put("cancelled", isCancelled)
             .putAll("withdrawn", List.copyOf(withdrawn))
             .putItems("order", orders.stream().map(Order::fields).toList()));
   }

@@ -3,11 +3,24 @@ package dev.leasehold.ha.control;
 
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Records;
+import dev.leasehold.ha.ports.GuestProcess;
+import dev.leasehold.ha.ports.Ports;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.Reply;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ha.record.RequestOutcome.Code;
+import dev.leasehold.ha.recorder.ClusterReader;
+import dev.leasehold.ha.rules.Attempt;
+import dev.leasehold.ha.rules.ClusterSnapshot;
+import dev.leasehold.ha.rules.Order;
+import dev.leasehold.ha.rules.OrderView;
+import dev.leasehold.ha.rules.Stage;
+import dev.leasehold.ha.rules.StageResult;
+import dev.leasehold.ha.rules.Step;
+import dev.leasehold.ha.worker.DryRun;
+import dev.leasehold.ha.worker.MovePlanner;
+import dev.leasehold.ha.worker.Work;
 import dev.leasehold.lease.Member;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -24,10 +37,12 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+
 /**
- * Keeps the {@link Job}s of this host, and saves each change until the next boot. It turns a request
- * into one {@link Order} for each guest, says whose turn it is, and sums the orders up for the
- * reply. It does not decide what happens to a guest. Thread-safe; never blocks on shared storage.
+ * Keeps the {@link Job}s of this host, and saves each change until the next boot. It turns a
+ * request into one {@link Order} for each guest, says whose turn it is, and sums the orders up for
+ * the reply. It does not decide what happens to a guest. Thread-safe; never blocks on shared
+ * storage.
  */
 final class OrderBook {
 
@@ -94,13 +109,14 @@ final class OrderBook {
       }
     }
     jobs.sort(Comparator.comparingLong(it -> it.takenAt));
-}
+  }
 
   // ---- the desk's side ----
 
   /** Whether a request was taken or cancelled, as far as the jobs that are kept show that. */
   synchronized boolean knows(UUID id) {
-    return jobs.stream().anyMatch(it -> it.request.id().equals(id) || it.request.subject().equals(id));
+    return jobs.stream()
+        .anyMatch(it -> it.request.id().equals(id) || it.request.subject().equals(id));
   }
 
   /** Answers a request without any work. */
@@ -126,7 +142,7 @@ final class OrderBook {
   }
 
   /** Cancels the jobs that have the request's subject as their id or as a guest. */
- synchronized void cancel(Request request) {
+  synchronized void cancel(Request request) {
     UUID subject = request.subject();
     boolean isFound = false;
     for (Job job : jobs) {
@@ -150,7 +166,6 @@ final class OrderBook {
       finish(own, (isFound ? Code.CANCELLING : Code.NOTHING_TO_CANCEL).of(ports.hostName()));
     }
     wake.run();
-    
   }
 
   private boolean isWithdrawing(UUID guest) {
@@ -448,7 +463,8 @@ final class OrderBook {
     ended.work().takeTold().forEach(it -> add(job, it));
     switch (result) {
       case StageResult.Answer answer -> finish(job, answer.outcome());
-      case StageResult.Failed failed -> finish(job, Code.FAULT.of(ports.hostName(), failed.error()));
+      case StageResult.Failed failed ->
+          finish(job, Code.FAULT.of(ports.hostName(), failed.error()));
       default -> finish(job);
     }
   }

@@ -1,10 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.control;
 
+import dev.leasehold.ha.recorder.GuestLedger;
+import dev.leasehold.ha.rules.GuestView;
+import dev.leasehold.ha.rules.Order;
+import dev.leasehold.ha.rules.OrderView;
+import dev.leasehold.ha.rules.StageResult;
+import dev.leasehold.ha.rules.Step;
+import dev.leasehold.ha.worker.Errand;
+import dev.leasehold.ha.worker.MovePlanner;
+import dev.leasehold.ha.worker.StageWorkers;
+import dev.leasehold.ha.worker.Work;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
-
 
 /**
  * The part of a {@link GuestController} that applies the machine's {@link Step}s to the guest's
@@ -118,9 +127,9 @@ final class OrderDriver {
             subject(errand),
             () -> workers.work(errand, view, neighbours),
             returned -> {
- shared.inNextRound().accept(() -> take(errand.work(), returned));
- shared.wake().run();
-});
+              shared.inNextRound().accept(() -> take(errand.work(), returned));
+              shared.wake().run();
+            });
   }
 
   /** Takes the result of a worker, unless that worker was abandoned. */

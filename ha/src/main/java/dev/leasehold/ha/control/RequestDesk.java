@@ -3,6 +3,7 @@ package dev.leasehold.ha.control;
 
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.ha.ports.Ports;
 import dev.leasehold.ha.record.Reply;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome.Code;
@@ -16,7 +17,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
-
 
 /**
  * Takes the {@link Request}s that are addressed to this host into the {@link OrderBook}, and

@@ -3,9 +3,13 @@ package dev.leasehold.ha.control;
 
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.ha.ports.GuestProcess;
+import dev.leasehold.ha.ports.Ports;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.RunId;
+import dev.leasehold.ha.rules.ClusterSnapshot;
+import dev.leasehold.ha.rules.GuestView;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;

@@ -5,8 +5,18 @@ import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.FailoverPlan;
+import dev.leasehold.ha.ports.Ports;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.MemoryCapacity;
+import dev.leasehold.ha.rules.Action;
+import dev.leasehold.ha.rules.ClusterSnapshot;
+import dev.leasehold.ha.rules.Decision;
+import dev.leasehold.ha.rules.Downtime;
+import dev.leasehold.ha.rules.GuestReason;
+import dev.leasehold.ha.rules.GuestView;
+import dev.leasehold.ha.rules.RecordedLeases;
+import dev.leasehold.ha.rules.RestartRules;
+import dev.leasehold.ha.rules.StartPurpose;
 import dev.leasehold.lease.Member;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -21,9 +31,10 @@ import java.util.UUID;
 import java.util.function.Predicate;
 
 /**
- * Keeps the order and the memory of all starts that Leasehold makes on one host, whatever their {@link StartPurpose} is. In each round the scheduler shows it the
- * guests in the order of {@code restart_first}: it asks for a guest's {@link GuestView.Turn}, and
- * tells the queue what was decided. The scheduler's monitor guards this class.
+ * Keeps the order and the memory of all starts that Leasehold makes on one host, whatever their
+ * {@link StartPurpose} is. In each round the scheduler shows it the guests in the order of {@code
+ * restart_first}: it asks for a guest's {@link GuestView.Turn}, and tells the queue what was
+ * decided. The scheduler's monitor guards this class.
  */
 final class StartQueue {
   /**
@@ -128,7 +139,7 @@ final class StartQueue {
       return GuestView.Turn.NONE;
     }
     left = Optional.of(left.orElseGet(this::room));
- long room = left.get() + guest.reservedMemory();
+    long room = left.get() + guest.reservedMemory();
     Optional<FailoverPlan> placement =
         record
             .filter(_ -> seemsLost && waiting.contains(guest.uuid()))
@@ -155,7 +166,8 @@ final class StartQueue {
   /**
    * Notes the decision about a guest.
    *
-   * @param hasBegun whether the controller has begun the action of that decision, or a requested start
+   * @param hasBegun whether the controller has begun the action of that decision, or a requested
+   *     start
    */
   void decided(StartCandidate guest, GuestView view, Decision decision, boolean hasBegun) {
     if (hasBegun && guest.isStarting()) {
@@ -208,7 +220,8 @@ final class StartQueue {
   }
 
   /** Returns the MiB that no guest has, is being started with, or is about to come back to. */
- long room() { long committed = all.stream().mapToLong(StartCandidate::reservedMemory).sum();
+  long room() {
+    long committed = all.stream().mapToLong(StartCandidate::reservedMemory).sum();
     long installed = ports.processes().installedMemory();
     return MemoryCapacity.of(ports.settings().restarts(), installed, committed).memory();
   }

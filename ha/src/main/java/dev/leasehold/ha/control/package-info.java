@@ -1,20 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-
 /**
- * The controllers that keep the record of each guest, and restart a guest after a crash, a reboot,
- * an outage or the death of its host (docs/internals/design.md, "A failover").
+ * The driver of HA (docs/internals/design.md, "One controller for each guest").
  *
  * <ol>
- *   <li>{@link GuestScheduler} gives each guest a turn twice a second.
- *   <li>The guest's {@link GuestController} collects what is known in a {@link GuestView}.
- *   <li>{@link GuestMachine}, a pure function, turns that view into a {@link Decision}: a {@link
- *       GuestState}, a {@link GuestReason} and an {@link Action}.
- *   <li>The controller carries the action out on a task of its own, one action at a time.
+ *   <li>{@link GuestScheduler} runs a round twice a second, and at once after a change.
+ *   <li>In a round, a guest's {@link GuestController} collects what is known, and has the machine
+ *       in {@code rules} decide.
+ *   <li>The controller hands the blocking calls to a worker, and takes its result in a later round.
  * </ol>
  *
  * <p>This package does not prevent split brain. The leases of the disks do that, and libvirt asks
- * for them at a restart as at any start. It must do all I/O through its {@link Ports}, so that the
- * simulator runs this very code.
+ * for them at a restart as at any start. A round must not wait for shared storage, and all I/O goes
+ * through the ports, so that the simulator runs this very code.
  */
 @NullMarked
 package dev.leasehold.ha.control;

@@ -47,7 +47,7 @@ record AdaptedDefinition(DomainXml xml, List<String> leftOut, Optional<String> b
    */
   AdaptedDefinition withoutFaultyMedia(Function<Medium, Optional<Fault>> faultOf) {
     AdaptedDefinition result = this;
-    for (Medium medium : xml.media(StartPlan.POOLS_BESIDE)) {
+    for (Medium medium : xml.media(RestartDefinitions.POOLS_BESIDE)) {
       Optional<Fault> fault = faultOf.apply(medium);
       if (fault.isPresent()) {
         boolean couldBoot = !result.xml.hasNothingToBoot();

@@ -7,7 +7,7 @@ import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.libvirt.leases.Guest;
 
-/** Passes libvirt's requests for leases to the {@link StartGate} of each guest. Thread-safe. */
+/** Passes libvirt's requests for leases to the {@link ProcessGate} of each guest. Thread-safe. */
 public record ControlledStarts(GuestScheduler scheduler, LocalGuests guests)
     implements DiskLeases.StartListener {
 

@@ -58,7 +58,7 @@ public record DiskAliases(Path leases) {
     return Optional.empty();
   }
 
-  /** See {@link dev.leasehold.ha.control.GuestProcess#usersOf}. */
+  /** See {@link dev.leasehold.ha.ports.GuestProcess#usersOf}. */
   public List<GuestRecord> usersOf(String image, List<GuestRecord> records) {
     Optional<DiskIdentity> here =
         NetworkDisks.is(image) ? Optional.empty() : new DiskIdentities(leases).find(image);

@@ -6,7 +6,7 @@ import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.state.StoredTime;
-import dev.leasehold.ha.control.FirmwareChoice;
+import dev.leasehold.ha.ports.FirmwareChoice;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

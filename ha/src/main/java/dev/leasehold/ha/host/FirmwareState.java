@@ -2,7 +2,7 @@
 package dev.leasehold.ha.host;
 
 import dev.leasehold.cluster.config.ConfigFiles;
-import dev.leasehold.ha.control.FirmwareFiles;
+import dev.leasehold.ha.ports.FirmwareFiles;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;

@@ -2,7 +2,7 @@
 package dev.leasehold.ha.host;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.ha.control.GuestMoves;
+import dev.leasehold.ha.ports.GuestMoves;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestArchive;
@@ -40,7 +40,7 @@ record GuestFetcher(
   /** See {@link GuestMoves#obstacleToFetch}. Changes nothing. */
   Optional<String> obstacle(RecordWithArchive kept, boolean isItsHostAlive) throws IOException {
     GuestRecord record = kept.record();
-    Optional<Domain> domain = StartPlan.persistentDomainIn(kept.archive());
+    Optional<Domain> domain = RestartDefinitions.persistentDomainIn(kept.archive());
     Optional<String> behind = isItsHostAlive ? leftBehind(kept) : Optional.empty();
     Optional<String> obstacle = behind.or(() -> obstacleHere(record, domain));
     Optional<Namesake> namesake = new HostInventory().namesakeOf(record);
@@ -97,9 +97,9 @@ record GuestFetcher(
     GuestRecord record = kept.record();
     String name = record.guest().name();
     String xml =
-        StartPlan.persistentIn(kept.archive())
+        RestartDefinitions.persistentIn(kept.archive())
             .orElseThrow(() -> new IOException(GuestArchive.DAMAGED));
-    StartPlan.otherMedia(kept, Path.of(config.diskLeaseDir()), MediaProbe.OF_THIS_HOST)
+    RestartDefinitions.otherMedia(kept, Path.of(config.diskLeaseDir()), MediaProbe.OF_THIS_HOST)
         .forEach(it -> notice.accept("guest %s: %s".formatted(name, it)));
     Destination here = new Destination(libvirt);
     Destination.activateVolumes(record);

@@ -6,7 +6,7 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.naming.Sharing;
-import dev.leasehold.ha.control.GuestProcess;
+import dev.leasehold.ha.ports.GuestProcess;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.RunId;

@@ -3,7 +3,7 @@ package dev.leasehold.ha.host;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.state.RecordDirectory;
-import dev.leasehold.ha.control.FirmwareFiles;
+import dev.leasehold.ha.ports.FirmwareFiles;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.GuestArchive;
@@ -205,7 +205,7 @@ public record GuestRecovery(
   private void restore(RestoredGuest guest, Virsh libvirt, Instant now, Consumer<String> log)
       throws IOException {
     GuestStore.RecordWithArchive kept = kept(guest);
-    Optional<String> xml = StartPlan.persistentIn(kept.archive());
+    Optional<String> xml = RestartDefinitions.persistentIn(kept.archive());
     Optional<String> recorded =
         kept.archive().xml(GuestArchive.DEFINED).map(it -> new String(it, StandardCharsets.UTF_8));
     boolean isSame =

@@ -6,7 +6,7 @@ import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.ProcessId;
-import dev.leasehold.ha.control.GuestStarts;
+import dev.leasehold.ha.ports.GuestStarts;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.FailoverObstacle;
@@ -148,7 +148,7 @@ public record GuestStarter(
   }
 
   /** Starts a guest as it ran. This never restores memory that was saved on this host. */
-  private Launch byRecord(StartPlan plan) {
+  private Launch byRecord(RestartDefinitions plan) {
     AdaptedDefinition adapted = plan.run().withFreePorts(new HostInventory()::hasListener);
     return new Launch(adapted, it -> libvirt.create(adapted.xml().text(), it));
   }
@@ -217,7 +217,7 @@ public record GuestStarter(
    */
   private AdaptedDefinition adapt(DomainXml wanted, List<DiskIdentity> elsewhere)
       throws IOException {
-    Domain domain = StartPlan.interpret(wanted);
+    Domain domain = RestartDefinitions.interpret(wanted);
     DiskIdentities here = new DiskIdentities(leases());
     return new AdaptedDefinition(wanted)
         .withoutFaultyMedia(
@@ -262,13 +262,13 @@ public record GuestStarter(
     // A failover never uses "virsh start", which would restore stale memory saved on this host.
     RebootStart how = origin == Origin.REBOOT ? RebootStart.of(record) : RebootStart.CREATE;
     Optional<DomainXml> edited = newerDefinition(record, isSameHost, lostAt);
-    StartPlan plan =
+    RestartDefinitions plan =
         how == RebootStart.CREATE
-            ? StartPlan.of(kept, isSameHost, leases(), edited, MediaProbe.OF_THIS_HOST)
-            : StartPlan.withoutMedia(kept, leases());
+            ? RestartDefinitions.of(kept, isSameHost, leases(), edited, MediaProbe.OF_THIS_HOST)
+            : RestartDefinitions.withoutMedia(kept, leases());
     HostInventory inventory = new HostInventory();
     Optional<FailoverObstacle> obstacle =
-        new StartCheck(record, plan).obstacle(inventory, isSameHost);
+        new HostSuitability(record, plan).obstacle(inventory, isSameHost);
     if (obstacle.isPresent()) {
       throw new IOException(obstacle.get().message());
     }
@@ -285,7 +285,7 @@ public record GuestStarter(
                 record.uuid(),
                 record.guest().name(),
                 how == RebootStart.BOOT,
-                StartPlan.withoutMediaOfLastRun(kept));
+                RestartDefinitions.withoutMediaOfLastRun(kept));
     // This follows the activation, because a pool of logical volumes lists only the active ones.
     Destination here = new Destination(libvirt);
     here.refreshPools(launch.definition().xml().text());
@@ -305,7 +305,8 @@ public record GuestStarter(
     }
 
     @Override
-    public void run(BooleanSupplier isRecording, BooleanSupplier isCalledOff) throws LibvirtException {
+    public void run(BooleanSupplier isRecording, BooleanSupplier isCalledOff)
+        throws LibvirtException {
       StartDeadline deadline =
           new StartDeadline(
               starter.engine.clock()::bootNanos,
@@ -313,7 +314,13 @@ public record GuestStarter(
                   isRecording.getAsBoolean()
                       || starter.holdersOf(record).anyMatch(HolderSnapshot::commandActive),
               () -> starter.usedTicks(record));
-      launch.call().run(() -> starter.isCancelled.getAsBoolean() || isCalledOff.getAsBoolean() || deadline.pollForHang());
+      launch
+          .call()
+          .run(
+              () ->
+                  starter.isCancelled.getAsBoolean()
+                      || isCalledOff.getAsBoolean()
+                      || deadline.pollForHang());
     }
 
     @Override
@@ -321,7 +328,9 @@ public record GuestStarter(
       if (logShowsDestroy.getAsBoolean()) {
         return GuestWatch.Ending.DESTROYED;
       }
-      return GuestLog.isSilentExit(refusal.message()) ? GuestWatch.Ending.UNKNOWN : GuestWatch.Ending.START_FAILED;
+      return GuestLog.isSilentExit(refusal.message())
+          ? GuestWatch.Ending.UNKNOWN
+          : GuestWatch.Ending.START_FAILED;
     }
 
     @Override
@@ -399,7 +408,8 @@ public record GuestStarter(
    *
    * @param isEdited whether this host's definition was written since the guest was lost
    */
-  private void define(GuestRecord record, StartPlan plan, boolean isEdited) throws IOException {
+  private void define(GuestRecord record, RestartDefinitions plan, boolean isEdited)
+      throws IOException {
     String name = record.guest().name();
     Optional<byte[]> defined = plan.persistent().map(xml -> xml.getBytes(StandardCharsets.UTF_8));
     List<String> kept =

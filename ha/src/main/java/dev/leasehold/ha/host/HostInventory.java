@@ -139,8 +139,8 @@ public final class HostInventory {
 
   /**
    * Says why this host does not meet a need; empty if it does. Files and directories may lie on
-   * shared storage, so {@link StartCheck} looks for those. {@link Hypervisor} knows the secrets
-   * that have no file.
+   * shared storage, so {@link HostSuitability} looks for those. {@link Hypervisor} knows the
+   * secrets that have no file.
    */
   Optional<FailoverObstacle> lacks(Need need) {
     return lacks.computeIfAbsent(need, this::find);

@@ -3,7 +3,7 @@ package dev.leasehold.ha.host;
 
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.ha.control.GuestScheduler;
-import dev.leasehold.ha.control.Ports;
+import dev.leasehold.ha.ports.Ports;
 import dev.leasehold.ha.record.Bulletin;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestStore;

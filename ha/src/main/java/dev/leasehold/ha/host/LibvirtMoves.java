@@ -9,9 +9,9 @@ import dev.leasehold.cluster.config.MaintenanceSettings;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
-import dev.leasehold.ha.control.GuestMoves;
 import dev.leasehold.ha.placement.Mobility;
 import dev.leasehold.ha.placement.Mobility.Limit;
+import dev.leasehold.ha.ports.GuestMoves;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
@@ -408,7 +408,7 @@ public final class LibvirtMoves implements GuestMoves {
   @Override
   public Optional<String> obstacleOfOwnDisks(RecordWithArchive kept) throws IOException {
     DiskIdentities here = new DiskIdentities(Path.of(config.diskLeaseDir()));
-    return StartPlan.persistentDomainIn(kept.archive())
+    return RestartDefinitions.persistentDomainIn(kept.archive())
         .flatMap(it -> here.refusal(kept.record().withDisksOf(it), it, /* isSameHost= */ true));
   }
 

@@ -118,8 +118,8 @@ public final class LocalCheck implements GuestChecker.CheckPort {
 
   private Examination onStorage(RecordWithArchive guest) throws IOException {
     GuestRecord record = guest.record();
-    StartPlan plan = StartPlan.of(guest, false, leases, Optional.empty(), media);
-    StartCheck check = new StartCheck(record, plan);
+    RestartDefinitions plan = RestartDefinitions.of(guest, false, leases, Optional.empty(), media);
+    HostSuitability check = new HostSuitability(record, plan);
     boolean ejects = plan.ejects();
     Optional<FailoverObstacle> ofVolumes =
         LogicalVolumes.HOST.obstacle(DiskIdentities.recordedData(record, plan.domain()));

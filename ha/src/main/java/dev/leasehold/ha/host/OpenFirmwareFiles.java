@@ -2,7 +2,7 @@
 package dev.leasehold.ha.host;
 
 import dev.leasehold.cluster.naming.Sharing;
-import dev.leasehold.ha.control.LocalDefinitions;
+import dev.leasehold.ha.ports.LocalDefinitions;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.libvirt.domain.DirectoryChanges;

@@ -38,7 +38,7 @@ record StoppedDefinition(LeaseholdConfig config, Path snapshots) {
   private static final String UNRECORDED_FIRMWARE =
       "UEFI variables or a TPM state that are recorded only when it runs";
 
-  /** See {@link dev.leasehold.ha.control.LocalDefinitions#withDefinition}. */
+  /** See {@link dev.leasehold.ha.ports.LocalDefinitions#withDefinition}. */
   Optional<RecordWithArchive> putInto(RecordWithArchive kept, Definition.Local local)
       throws IOException {
     GuestRecord record = kept.record();

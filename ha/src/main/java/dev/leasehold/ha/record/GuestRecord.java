@@ -370,7 +370,8 @@ public record GuestRecord(
 
   /** Whether the guest is to be restarted if its leases say that it is lost. */
   public boolean wantsFailover() {
-    return run.end() == End.DRAINED || (guest.wantsRestart() && run.end() != End.ON_PURPOSE && !isToStop());
+    return run.end() == End.DRAINED
+        || (guest.wantsRestart() && run.end() != End.ON_PURPOSE && !isToStop());
   }
 
   /** Whether a person has asked for a stop, which is not recorded as done yet. */
@@ -380,12 +381,15 @@ public record GuestRecord(
 
   /** Returns the host that is to start the guest, because this run is shut down for a cold move. */
   public Optional<String> destination() {
-    return wish.orElse(null) instanceof Wish.MoveCold move ? Optional.of(move.host()) : Optional.empty();
+    return wish.orElse(null) instanceof Wish.MoveCold move
+        ? Optional.of(move.host())
+        : Optional.empty();
   }
 
   /** Returns this record with another wish, or with none. */
   public GuestRecord with(Optional<Wish> next) {
-    return new GuestRecord(guest, run, leases, restarts, hasRestartAttempt, starter, firmware, home, next);
+    return new GuestRecord(
+        guest, run, leases, restarts, hasRestartAttempt, starter, firmware, home, next);
   }
 
   /** Returns this record after the end of its run. Only the wish of a cold move outlasts that. */
@@ -495,14 +499,7 @@ public record GuestRecord(
   /** Returns this record with another version of the firmware state. */
   public GuestRecord with(FirmwareVersion version) {
     return new GuestRecord(
-        guest,
-        run,
-        leases,
-        restarts,
-        hasRestartAttempt,
-        starter,
-        Optional.of(version),
-        home, wish);
+        guest, run, leases, restarts, hasRestartAttempt, starter, Optional.of(version), home, wish);
   }
 
   /**

@@ -80,7 +80,10 @@ public record RequestOutcome(Code code, List<String> details, Optional<MoveCause
         Severity.INFO,
         "Host %s would be empty, unless libvirt refuses a migration. Nothing was changed."),
     CANCELLING(Severity.INFO, "the work on %s is being cancelled"),
-    WISH_WITHDRAWN(Severity.INFO, "nothing waits for the shutdown of guest %s any more. It was told to shut down; if it still does so, it stays off"),
+    WISH_WITHDRAWN(
+        Severity.INFO,
+        "nothing waits for the shutdown of guest %s any more. It was told to shut down; if it still"
+            + " does so, it stays off"),
     NOTICE(Severity.INFO, "%s"),
 
     CONNECTION_FAILS(Severity.WARNING, "%s\nTo mend that, %s"),
@@ -89,7 +92,12 @@ public record RequestOutcome(Code code, List<String> details, Optional<MoveCause
     TARGET_DRAINED(
         Severity.WARNING,
         "guest %s has gone to %2$s, which was drained meanwhile; run again: leasehold drain %2$s"),
-    STOP_UNRECORDED(Severity.WARNING, "the other hosts do not know yet that guest %s is to stop, because its record cannot be written\nIf its host dies before the guest has shut down, the guest may be restarted. See \"leasehold status\"."),
+    STOP_UNRECORDED(
+        Severity.WARNING,
+        "the other hosts do not know yet that guest %s is to stop, because its record cannot be"
+            + " written\n"
+            + "If its host dies before the guest has shut down, the guest may be restarted. See"
+            + " \"leasehold status\"."),
     SNAPSHOTS_PARKED(
         Severity.WARNING,
         "the snapshots of guest %s are not listed yet\n"
@@ -130,9 +138,18 @@ public record RequestOutcome(Code code, List<String> details, Optional<MoveCause
         Severity.FAILURE,
         "guest %s has not shut down within %s minutes; if it does so later, it stays off. To"
             + " destroy it: leasehold stop --force %s"),
-    MOVES_LATER(Severity.FAILURE, "guest %s has not shut down within %s minutes; when it does, it is started on %s. To call that off: leasehold migrate --cancel %s"),
-    SHUTDOWN_CANCELLED(Severity.FAILURE, "the request for guest %s was cancelled, but the guest was told to shut down; if it still does so, it stays off"),
-    STILL_SHUTTING_DOWN(Severity.FAILURE, "guest %s was told to shut down, and has not done so yet; wait for that, or first run: leasehold stop --cancel %s"),
+    MOVES_LATER(
+        Severity.FAILURE,
+        "guest %s has not shut down within %s minutes; when it does, it is started on %s. To call"
+            + " that off: leasehold migrate --cancel %s"),
+    SHUTDOWN_CANCELLED(
+        Severity.FAILURE,
+        "the request for guest %s was cancelled, but the guest was told to shut down; if it still"
+            + " does so, it stays off"),
+    STILL_SHUTTING_DOWN(
+        Severity.FAILURE,
+        "guest %s was told to shut down, and has not done so yet; wait for that, or first run:"
+            + " leasehold stop --cancel %s"),
     REPLACED(Severity.FAILURE, "the request for guest %s was replaced by a later stop"),
     NOT_STARTED(Severity.FAILURE, "guest %s was not started on %s: %s"),
     NOT_STOPPED(Severity.FAILURE, "guest %s was not stopped: %s"),

@@ -5,7 +5,6 @@ import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import java.util.Optional;
 
-
 /**
  * What a person has asked for a guest, and has not got yet (decision 0135). A wish is recorded
  * before the first step that cannot be taken back, and has no time limit. It is about the run of
@@ -34,7 +33,9 @@ public sealed interface Wish {
    */
   record Migrate(String host, boolean mayOvercommit) implements Wish {}
 
-  /** The guest, which runs nowhere, is to run on a host. Nothing repeats a start that has failed. */
+  /**
+   * The guest, which runs nowhere, is to run on a host. Nothing repeats a start that has failed.
+   */
   record Run(String host) implements Wish {}
 
   /** Adds a wish to the fields of a record. */

@@ -5,8 +5,8 @@ import static dev.leasehold.ha.record.SampleRecords.THEN;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.ha.control.FirmwareFiles.Copy;
-import dev.leasehold.ha.control.FirmwareFiles.Recorded;
+import dev.leasehold.ha.ports.FirmwareFiles.Copy;
+import dev.leasehold.ha.ports.FirmwareFiles.Recorded;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.leases.Guest;

@@ -16,8 +16,8 @@ import dev.leasehold.engine.holder.Restrictions;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.ResourceSnapshot;
-import dev.leasehold.ha.control.GuestStarts.Origin;
-import dev.leasehold.ha.control.GuestStarts.Restart;
+import dev.leasehold.ha.ports.GuestStarts.Origin;
+import dev.leasehold.ha.ports.GuestStarts.Restart;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
@@ -203,7 +203,7 @@ class GuestStarterTest implements Clock {
               }
               return null;
             });
-    prepare(starter(libvirt, leases, unused(Processes.class))).run(() -> false);
+    prepare(starter(libvirt, leases, unused(Processes.class))).run(() -> false, () -> false);
   }
 
   private GuestStarter starter(Libvirt libvirt, Leases leases, Processes processes)

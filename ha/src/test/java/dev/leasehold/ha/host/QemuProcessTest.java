@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.ha.control.GuestProcess.History;
+import dev.leasehold.ha.ports.GuestProcess.History;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;

@@ -10,12 +10,18 @@ import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.sli
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.lang.ArchCondition;
 import com.tngtech.archunit.lang.ArchRule;
+import com.tngtech.archunit.lang.ConditionEvents;
+import com.tngtech.archunit.lang.SimpleConditionEvent;
+import com.tngtech.archunit.library.dependencies.SliceAssignment;
+import com.tngtech.archunit.library.dependencies.SliceIdentifier;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** The rules of {@code docs/internals/design.md}, "The modules", as ArchUnit rules. */
 final class Walls {
@@ -108,6 +114,10 @@ final class Walls {
               "dev.leasehold.engine..",
               "dev.leasehold.cluster",
               "dev.leasehold.daemon.watchdog",
+              "dev.leasehold.ha.ports",
+              "dev.leasehold.ha.rules",
+              "dev.leasehold.ha.recorder",
+              "dev.leasehold.ha.worker",
               "dev.leasehold.ha.control",
               "dev.leasehold.ha.placement")
           .should()
@@ -124,6 +134,10 @@ final class Walls {
               "dev.leasehold.engine..",
               "dev.leasehold.cluster",
               "dev.leasehold.daemon.watchdog",
+              "dev.leasehold.ha.ports",
+              "dev.leasehold.ha.rules",
+              "dev.leasehold.ha.recorder",
+              "dev.leasehold.ha.worker",
               "dev.leasehold.ha.control",
               "dev.leasehold.ha.placement")
           .should()
@@ -144,6 +158,65 @@ final class Walls {
   /** So do the parts of HA: the records know no controller, and the controllers no real host. */
   static final ArchRule HA_HAS_NO_CYCLES =
       slices().matching("dev.leasehold.ha.(*)..").should().beFreeOfCycles();
+
+  /** The packages that drive a guest. Each uses only those before it (decision 0135). */
+  private static final List<String> GUEST_LAYERS =
+      Stream.of("ports", "rules", "recorder", "worker", "control")
+          .map("dev.leasehold.ha."::concat)
+          .toList();
+
+  static final ArchRule GUEST_LAYERS_GO_ONE_WAY =
+      classes()
+          .that()
+          .resideInAnyPackage(GUEST_LAYERS.toArray(String[]::new))
+          .should(
+              new ArchCondition<JavaClass>("use no later layer") {
+                @Override
+                public void check(JavaClass user, ConditionEvents events) {
+                  int own = GUEST_LAYERS.indexOf(user.getPackageName());
+                  user.getDirectDependenciesFromSelf().stream()
+                      .filter(
+                          it -> GUEST_LAYERS.indexOf(it.getTargetClass().getPackageName()) > own)
+                      .forEach(
+                          it -> events.add(SimpleConditionEvent.violated(it, it.getDescription())));
+                }
+              });
+
+  /** A nested class counts as a part of the class whose file it is in. */
+  static final ArchRule GUEST_CLASSES_HAVE_NO_CYCLES =
+      slices()
+          .assignedFrom(
+              new SliceAssignment() {
+                @Override
+                public SliceIdentifier getIdentifierOf(JavaClass type) {
+                  return GUEST_LAYERS.contains(type.getPackageName())
+                      ? SliceIdentifier.of(type.getName().replaceFirst("\\$.*", ""))
+                      : SliceIdentifier.ignore();
+                }
+
+                @Override
+                public String getDescription() {
+                  return "the files of the packages that drive a guest";
+                }
+              })
+          .should()
+          .beFreeOfCycles();
+
+  /** The rules decide by the values in a view, and call no port. */
+  static final ArchRule GUEST_RULES_ARE_PURE =
+      noClasses()
+          .that()
+          .resideInAPackage("dev.leasehold.ha.rules")
+          .should()
+          .accessClassesThat(
+              DescribedPredicate.<JavaClass>describe(
+                  "a port",
+                  it ->
+                      Set.of("Ports", "GuestNotes", "GuestRecords", "GuestStore", "StoreWatch")
+                              .contains(it.getSimpleName())
+                          || (it.isInterface()
+                              && it.getPackageName().equals("dev.leasehold.ha.ports"))))
+          .because("the same view must always give the same decision");
 
   /** What an administrator orders reaches libvirt only through the ports of the controllers. */
   static final ArchRule MAINTENANCE_DOES_NOT_CALL_LIBVIRT =
@@ -187,7 +260,8 @@ final class Walls {
           .that()
           .resideOutsideOfPackages(
               "dev.leasehold.ha.record",
-              "dev.leasehold.ha.control",
+              "dev.leasehold.ha.recorder",
+              "dev.leasehold.ha.worker",
               "dev.leasehold.daemon..",
               "dev.leasehold.cli.demo..")
           .should()

@@ -70,6 +70,13 @@ class WallsTest {
   }
 
   @Test
+  void theDriverOfAGuestIsBuiltInLayers() {
+    Walls.GUEST_LAYERS_GO_ONE_WAY.check(product);
+    Walls.GUEST_CLASSES_HAVE_NO_CYCLES.check(product);
+    Walls.GUEST_RULES_ARE_PURE.check(product);
+  }
+
+  @Test
   void maintenanceReachesLibvirtOnlyThroughPorts() {
     Walls.MAINTENANCE_DOES_NOT_CALL_LIBVIRT.check(product);
   }

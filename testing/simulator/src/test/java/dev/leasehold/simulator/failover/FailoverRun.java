@@ -60,7 +60,7 @@ public final class FailoverRun implements World.Driver {
   /** How likely a fault follows at once when a host begins something. */
   private double ambushChance;
 
- private boolean isRecovering;
+  private boolean isRecovering;
 
   /**
    * What became of one seed.
@@ -259,11 +259,12 @@ public final class FailoverRun implements World.Driver {
   }
 
   @Override
- public long shutdownTime(Vm guest) {
- return dice.pick(List.of(3, 3, 3, 60, 360, 100_000)) * SECOND;
-}
+  public long shutdownTime(Vm guest) {
+    return dice.pick(List.of(3, 3, 3, 60, 360, 100_000)) * SECOND;
+  }
 
- @Override public boolean failsToStart() {
+  @Override
+  public boolean failsToStart() {
     return dice.chance(ambushChance / 2);
   }
 
@@ -348,7 +349,8 @@ public final class FailoverRun implements World.Driver {
     if (dice.chance(0.5)) {
       // Another administrator wants something else, of the same guest or of the same memory.
       Vm next = dice.chance(0.7) ? guest : dice.pick(guests);
-      scheduler.after(dice.between(0, dice.pick(List.of(1, 5, 30)) * SECOND), () -> requestUnlessOver(next));
+      scheduler.after(
+          dice.between(0, dice.pick(List.of(1, 5, 30)) * SECOND), () -> requestUnlessOver(next));
     }
     int choice = dice.below(13);
     if (choice == 10) {
@@ -362,7 +364,8 @@ public final class FailoverRun implements World.Driver {
       commands.cancelLast();
     } else if (choice == 4) {
       commands.replayAll();
-    } else if (choice == 5 || (choice > 10 && guest.running().isPresent())) { world.log(own, "leasehold stop " + guest);
+    } else if (choice == 5 || (choice > 10 && guest.running().isPresent())) {
+      world.log(own, "leasehold stop " + guest);
       var _ =
           commands.ask(
               own,
@@ -381,12 +384,12 @@ public final class FailoverRun implements World.Driver {
   }
 
   private void requestUnlessOver(Vm guest) {
- if (!isRecovering) {
- request(guest);
-}
-}
+    if (!isRecovering) {
+      request(guest);
+    }
+  }
 
- private void endDrain(FailoverHost host) {
+  private void endDrain(FailoverHost host) {
     world.log(host, "leasehold drain --end");
     world.records().change(host.machine(), it -> it.withDrained(false));
   }
@@ -404,7 +407,7 @@ public final class FailoverRun implements World.Driver {
         guest.lastRun().map(Qemu::host).filter(it -> it.daemon().isPresent());
     if (lastHost.isPresent()) {
       world.count("undefine");
- guest.wishes().isOverruled();
+      guest.wishes().isOverruled();
       lastHost.get().log("virsh undefine " + guest);
       lastHost.get().files().undefine(guest.uuid());
       lastHost.get().files().removeFirmware(guest);
@@ -439,7 +442,7 @@ public final class FailoverRun implements World.Driver {
   }
 
   private void recover() {
- isRecovering = true;
+    isRecovering = true;
     ambushChance = 0;
     world.faults().rates(DiskFaults.Rates.HEALTHY);
     pass(2);
@@ -452,12 +455,21 @@ public final class FailoverRun implements World.Driver {
     pass((int) timing.hostDead(0).toSeconds() + 100);
     for (int second = 0;
         second < RECOVERY_SECONDS + (isSlow ? SLOW_TIMEOUTS * timing.ioTimeout() : 0)
-            && (missing().isPresent() || unfulfilled().isPresent() || guests.stream().anyMatch(it -> it.hostWithLeftover().isPresent()));
+            && (missing().isPresent()
+                || unfulfilled().isPresent()
+                || guests.stream().anyMatch(it -> it.hostWithLeftover().isPresent()));
         second += 20) {
       pass(20);
     }
-    unfulfilled().ifPresent(guest -> scheduler.fail("unfulfilled", "%s of %s has no alarm: %s".formatted(guest.wishes(), guest, guest.stored().map(SharedRecords::brief))));
- missing().ifPresent(guest -> scheduler.fail("stays-down", guest.describe()));
+    unfulfilled()
+        .ifPresent(
+            guest ->
+                scheduler.fail(
+                    "unfulfilled",
+                    "%s of %s has no alarm: %s"
+                        .formatted(
+                            guest.wishes(), guest, guest.stored().map(SharedRecords::brief))));
+    missing().ifPresent(guest -> scheduler.fail("stays-down", guest.describe()));
     for (Vm guest : guests) {
       guest
           .hostWithLeftover()
@@ -470,10 +482,10 @@ public final class FailoverRun implements World.Driver {
   }
 
   private Optional<Vm> unfulfilled() {
- return guests.stream().filter(it -> it.wishes().isSilentlyUnfulfilled()).findFirst();
-}
+    return guests.stream().filter(it -> it.wishes().isSilentlyUnfulfilled()).findFirst();
+  }
 
- private Optional<Vm> missing() {
+  private Optional<Vm> missing() {
     return guests.stream()
         .filter(guest -> guest.isDown() && !guest.awaitsPerson() && excuse(guest).isEmpty())
         .findFirst();

@@ -3,7 +3,7 @@ package dev.leasehold.simulator.failover;
 
 import dev.leasehold.daemon.failover.ClusterOverview;
 import dev.leasehold.ha.control.GuestScheduler;
-import dev.leasehold.ha.control.Ports;
+import dev.leasehold.ha.ports.Ports;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.status.Headline;

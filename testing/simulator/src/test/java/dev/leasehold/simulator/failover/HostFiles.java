@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.ha.control.FirmwareChoice;
-import dev.leasehold.ha.control.FirmwareFiles;
-import dev.leasehold.ha.control.FirmwareFiles.Copy;
-import dev.leasehold.ha.control.FirmwareNotes;
-import dev.leasehold.ha.control.GuestNote;
-import dev.leasehold.ha.control.LocalDefinitions;
+import dev.leasehold.ha.ports.FirmwareChoice;
+import dev.leasehold.ha.ports.FirmwareFiles;
+import dev.leasehold.ha.ports.FirmwareFiles.Copy;
+import dev.leasehold.ha.ports.FirmwareNotes;
+import dev.leasehold.ha.ports.GuestNote;
+import dev.leasehold.ha.ports.LocalDefinitions;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestArchive;

@@ -7,9 +7,9 @@ import java.util.Map;
 
 /**
  * Checks the invariant {@code overfilled} for one boot of a host: no guest that Leasehold starts
- * there, or migrates there, runs in memory that another guest has. {@code virsh} may overfill a host,
- * and so may a migration to a host that a person has named. So such a process counts only for those
- * that Leasehold has decided on later.
+ * there, or migrates there, runs in memory that another guest has. {@code virsh} may overfill a
+ * host, and so may a migration to a host that a person has named. So such a process counts only for
+ * those that Leasehold has decided on later.
  */
 final class MemoryCheck {
 
@@ -43,13 +43,18 @@ final class MemoryCheck {
     long decided = decidedAt.get(qemu);
     List<Qemu> counted =
         running.stream()
-            .filter(it -> decidedAt.containsKey(it) || createdAt.getOrDefault(it, 0L) < decided - NOTICED)
+            .filter(
+                it ->
+                    decidedAt.containsKey(it) || createdAt.getOrDefault(it, 0L) < decided - NOTICED)
             .toList();
     long used = counted.stream().mapToLong(it -> it.definition().memory()).sum();
     long total = host.memory() * host.world().settings().restarts().overcommit() / 100;
     host.world().count(used == total ? "memory: used up" : "memory: left");
     if (used > total) {
-      host.world().scheduler().fail("overfilled", "%s joins %s, with %d of %d MiB".formatted(qemu, counted, used, total));
+      host.world()
+          .scheduler()
+          .fail(
+              "overfilled", "%s joins %s, with %d of %d MiB".formatted(qemu, counted, used, total));
     }
   }
 }

@@ -2,7 +2,6 @@
 package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.config.RestartPolicy;
-import dev.leasehold.ha.control.GuestReason;
 import dev.leasehold.ha.control.GuestScheduler;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord;
@@ -11,6 +10,7 @@ import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.ha.record.Reply;
 import dev.leasehold.ha.record.Request;
+import dev.leasehold.ha.rules.GuestReason;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.client.Halt;
@@ -497,10 +497,10 @@ public final class Scenario implements World.Driver {
       }
       case "create" -> await(host, () -> libvirt.startByHand(usual));
       case "shutdown" -> running.get().end(End.ON_PURPOSE);
- case "destroy" -> {
- guest.wishes().isOverruled();
- libvirt.destroy(libvirt.processOf(guest.uuid()).orElseThrow(), !operands.contains("early"));
-}
+      case "destroy" -> {
+        guest.wishes().isOverruled();
+        libvirt.destroy(libvirt.processOf(guest.uuid()).orElseThrow(), !operands.contains("early"));
+      }
       case "suspend" -> running.get().enter(Qemu.Phase.SUSPENDED);
       case "resume" -> libvirt.resume(running.get());
       case "detach-disk" -> await(host, () -> libvirt.detachDisks(running.get()));
@@ -601,10 +601,12 @@ public final class Scenario implements World.Driver {
     UUID uuid = guest.get().uuid();
     Optional<FailoverHost> running = guest.get().running().map(Qemu::host);
     if (operands.contains("--cancel")) {
- var _ = commands.ask(running.orElse(host), Request.Kind.CANCEL, uuid, Optional.empty(), Set.of());
- return;
-}
- var _ = switch (command) {
+      var _ =
+          commands.ask(running.orElse(host), Request.Kind.CANCEL, uuid, Optional.empty(), Set.of());
+      return;
+    }
+    var _ =
+        switch (command) {
           case "start" ->
               commands.ask(named.orElse(host), Request.Kind.START, uuid, Optional.empty(), flags);
           case "stop" ->

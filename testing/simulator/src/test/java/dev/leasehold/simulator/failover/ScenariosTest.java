@@ -3,8 +3,8 @@ package dev.leasehold.simulator.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.ha.control.GuestReason;
-import dev.leasehold.ha.control.GuestState;
+import dev.leasehold.ha.rules.GuestReason;
+import dev.leasehold.ha.rules.GuestState;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

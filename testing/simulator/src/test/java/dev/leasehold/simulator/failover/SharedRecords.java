@@ -341,4 +341,7 @@ final class SharedRecords implements GuestRecords {
             record
                 .firmware()
                 .map(it -> it.host() + " pid " + it.run().pid() + (it.isFinal() ? " final" : ""))
-                .orElse("none"), record.wish().map(Object::toString).orElse("none")); } }
+                .orElse("none"),
+            record.wish().map(Object::toString).orElse("none"));
+  }
+}

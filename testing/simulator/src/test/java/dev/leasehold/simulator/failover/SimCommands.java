@@ -35,7 +35,7 @@ final class SimCommands {
         addressee.map(
             it -> new Request(new UUID(2, made.size()), it, kind, subject, target, flags));
     request.ifPresent(made::add);
- request.ifPresent(it -> world.guests().forEach(guest -> guest.wishes().isAsked(it)));
+    request.ifPresent(it -> world.guests().forEach(guest -> guest.wishes().isAsked(it)));
     request.ifPresent(this::submit);
     return request;
   }
@@ -97,7 +97,11 @@ final class SimCommands {
 
   /** Whether a person has ever named a host as the target of a move off another one. */
   boolean hasNamed(FailoverHost target, FailoverHost source) {
-    return made.stream().anyMatch(it -> it.target().equals(Optional.of(target.toString())) && it.addressee().machine().equals(source.machine()));
+    return made.stream()
+        .anyMatch(
+            it ->
+                it.target().equals(Optional.of(target.toString()))
+                    && it.addressee().machine().equals(source.machine()));
   }
 
   /** Lists what requests have left in the store and on the hosts that are up. */

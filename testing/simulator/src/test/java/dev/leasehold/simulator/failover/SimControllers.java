@@ -12,12 +12,12 @@ import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.ha.control.DelayedAutostart;
-import dev.leasehold.ha.control.GuestEvent;
-import dev.leasehold.ha.control.GuestNotes;
 import dev.leasehold.ha.control.GuestScheduler;
-import dev.leasehold.ha.control.Ports;
-import dev.leasehold.ha.control.RecordProblem;
-import dev.leasehold.ha.control.StoreLoss;
+import dev.leasehold.ha.ports.GuestEvent;
+import dev.leasehold.ha.ports.GuestNotes;
+import dev.leasehold.ha.ports.Ports;
+import dev.leasehold.ha.ports.RecordProblem;
+import dev.leasehold.ha.ports.StoreLoss;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.MemoryCapacity;
@@ -257,7 +257,7 @@ final class SimControllers implements Ports.DaemonPort {
     SimProcess process = daemon.processes().start("claim", SimProcess.SignalBehavior.COOPERATIVE);
     claims.add(process);
     guest.claimed(1);
- daemon.libvirt().isClaimed(guest);
+    daemon.libvirt().isClaimed(guest);
     guest.isTakenFrom(record);
     Ports.Claim claim =
         () -> {

@@ -16,10 +16,10 @@ import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.ha.control.DelayedAutostart;
-import dev.leasehold.ha.control.StartGate;
-import dev.leasehold.ha.control.StoreLoss;
+import dev.leasehold.ha.ports.StoreLoss;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.Request;
+import dev.leasehold.ha.worker.ProcessGate;
 import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.FencedHost;
 import dev.leasehold.lease.LeaseArea;
@@ -240,7 +240,7 @@ final class SimDaemon {
   /** A call of libvirt that the gate of a guest answers. */
   @FunctionalInterface
   interface GateCall {
-    void make(StartGate gate) throws LeaseFailure;
+    void make(ProcessGate gate) throws LeaseFailure;
   }
 
   /** Makes a call of the gate. It waits for a daemon, and fails if that daemon ends meanwhile. */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.ha.control.FirmwareFiles;
-import dev.leasehold.ha.control.GuestProcess;
-import dev.leasehold.ha.control.GuestProcess.History;
+import dev.leasehold.ha.ports.FirmwareFiles;
+import dev.leasehold.ha.ports.GuestProcess;
+import dev.leasehold.ha.ports.GuestProcess.History;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;

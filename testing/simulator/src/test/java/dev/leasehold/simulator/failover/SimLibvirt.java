@@ -12,13 +12,12 @@ import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.engine.resource.CreatePolicy;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.ResourceId;
-import dev.leasehold.ha.control.GuestProcess;
-import dev.leasehold.ha.control.GuestStarts;
-import dev.leasehold.ha.control.GuestStarts.Origin;
-import dev.leasehold.ha.control.LocalProcesses;
-import dev.leasehold.ha.control.RecordedLeases;
-import dev.leasehold.ha.control.StartGate;
 import dev.leasehold.ha.host.StartDeadline;
+import dev.leasehold.ha.ports.GuestProcess;
+import dev.leasehold.ha.ports.GuestStarts;
+import dev.leasehold.ha.ports.GuestStarts.Origin;
+import dev.leasehold.ha.ports.LocalProcesses;
+import dev.leasehold.ha.ports.OwnLeases;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord.End;
@@ -26,6 +25,7 @@ import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.ha.record.Wish;
+import dev.leasehold.ha.worker.ProcessGate;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.libvirt.client.Halt;
@@ -53,7 +53,7 @@ import java.util.function.Consumer;
 
 /**
  * A model of libvirt on one host. Its guests get real leases from the engine, and each start passes
- * the real {@link StartGate}, with the calls that {@code DiskLeases} makes.
+ * the real {@link ProcessGate}, with the calls that {@code DiskLeases} makes.
  */
 final class SimLibvirt implements LocalProcesses, GuestStarts {
   static final CreatePolicy CREATION = CreatePolicy.DEFAULT;
@@ -76,11 +76,11 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   private final List<Exit> exits = new ArrayList<>();
   private final Map<Integer, GuestWatch.Ending> endings = new HashMap<>();
   private final Map<UUID, GuestWatch.Ending> killedStarts = new HashMap<>();
- private final Set<Qemu> destroyed = new HashSet<>();
- private final List<Qemu> unnoticed = new ArrayList<>();
+  private final Set<Qemu> destroyed = new HashSet<>();
+  private final List<Qemu> unnoticed = new ArrayList<>();
   private final MemoryCheck memory;
- private final Map<Vm, Long> claimedAt = new HashMap<>();
- private boolean hasAnswered;
+  private final Map<Vm, Long> claimedAt = new HashMap<>();
+  private boolean hasAnswered;
 
   /** What can be wrong with libvirt. */
   enum Fault {
@@ -122,15 +122,15 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     this.world = world;
     this.daemon = daemon;
     this.host = daemon.host();
- this.memory = new MemoryCheck(host);
+    this.memory = new MemoryCheck(host);
   }
 
   /** The daemon has decided to start a guest, or may have. */
- void isClaimed(Vm guest) {
- claimedAt.put(guest, world.scheduler().now());
-}
+  void isClaimed(Vm guest) {
+    claimedAt.put(guest, world.scheduler().now());
+  }
 
- Set<Fault> faults() {
+  Set<Fault> faults() {
     return faults;
   }
 
@@ -192,7 +192,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
    *
    * @param isPersistent whether the guest is defined here, too
    */
-  void receive(Qemu source, boolean isPersistent, MigrationStep last) throws IOException, LeaseException {
+  void receive(Qemu source, boolean isPersistent, MigrationStep last)
+      throws IOException, LeaseException {
     receive(source, isPersistent, last, false);
   }
 
@@ -201,14 +202,17 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
    *
    * @param needsRoom whether Leasehold has chosen this host
    */
-  void receive(Qemu source, boolean isPersistent, MigrationStep last, boolean needsRoom) throws IOException, LeaseException { if (!source.runs() || source.leases().isEmpty()
+  void receive(Qemu source, boolean isPersistent, MigrationStep last, boolean needsRoom)
+      throws IOException, LeaseException {
+    if (!source.runs()
+        || source.leases().isEmpty()
         || source.host().equals(host)
         || daemon.watch().member().isEmpty()) {
       throw new IOException("the migration cannot begin");
     }
     requireFreeName(source.definition());
     source.guest().migrates(1);
- source.guest().wishes().isOverruled();
+    source.guest().wishes().isOverruled();
     try {
       migrate(source, isPersistent, last, needsRoom);
     } finally {
@@ -246,7 +250,9 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
   private void byHand(Vm guest, SimDaemon.Work work) throws IOException, LeaseException {
     guest.commandBegins();
- guest.wishes().isOverruled(); try { work.run();
+    guest.wishes().isOverruled();
+    try {
+      work.run();
     } finally {
       guest.commandEnds();
     }
@@ -261,9 +267,9 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     Vm guest = source.guest();
     Qemu qemu = create(source.definition(), Qemu.Phase.ARRIVING);
     guest.getsProcess(qemu, Vm.Start.MIGRATION);
- if (needsRoom) {
- memory.needsRoom(qemu, world.scheduler().now());
-}
+    if (needsRoom) {
+      memory.needsRoom(qemu, world.scheduler().now());
+    }
     run(
         qemu,
         () -> {
@@ -283,7 +289,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
           }
         });
     world.count("migration");
- memory.runs(qemu, running());
+    memory.runs(qemu, running());
     world.driver().ambush(host, guest);
     if (last != MigrationStep.EXIT) {
       int count = last == MigrationStep.CONVERSION ? 1 : guest.disks().size();
@@ -340,7 +346,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
         pause = pause.toSeconds() < 1 ? pause.multipliedBy(2) : pause;
       }
     }
-    qemu.onAcquired(RecordedLeases.heldBy(qemu.named().pid(), daemon.watch().ownLeases()));
+    qemu.onAcquired(OwnLeases.heldBy(qemu.named().pid(), daemon.watch().ownLeases()));
   }
 
   private boolean tryToConvert(Qemu qemu, Vm.Disk disk) {
@@ -374,7 +380,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
    */
   void destroy(Qemu qemu, boolean isLogged) {
     if (qemu.phase() == Qemu.Phase.STARTING) {
-      killedStarts.put(qemu.guest().uuid(), isLogged ? GuestWatch.Ending.DESTROYED : GuestWatch.Ending.UNKNOWN);
+      killedStarts.put(
+          qemu.guest().uuid(), isLogged ? GuestWatch.Ending.DESTROYED : GuestWatch.Ending.UNKNOWN);
     }
     if (isLogged) {
       destroyed.add(qemu);
@@ -403,7 +410,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
   // ---- one start ----
 
-  private void start(SimDefinition definition, Vm.Start how, boolean needsRoom) throws IOException, LeaseException {
+  private void start(SimDefinition definition, Vm.Start how, boolean needsRoom)
+      throws IOException, LeaseException {
     Qemu qemu = create(definition, Qemu.Phase.STARTING);
     if (needsRoom) {
       memory.needsRoom(qemu, claimedAt.getOrDefault(definition.guest(), world.scheduler().now()));
@@ -435,7 +443,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
             definition.guest().acceptsFirmwareOf(host);
           }
           qemu.startCpus(how);
- memory.runs(qemu, running());
+          memory.runs(qemu, running());
         });
   }
 
@@ -480,7 +488,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
                 HolderLabel.guest(definition.name(), Optional.of(guest.uuid())));
     Qemu qemu = new Qemu(host, definition, process, holder, phase);
     processes.add(qemu);
- memory.isCreated(qemu);
+    memory.isCreated(qemu);
     process.onEnd(() -> hasExited(qemu));
     world.driver().ambush(host, guest);
     return qemu;
@@ -515,7 +523,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
         .leases()
         .acquire(qemu.holder(), new AcquireRequest(requests, options))) {
       case AcquireResult.Granted _ ->
-          qemu.onAcquired(RecordedLeases.heldBy(qemu.named().pid(), daemon.watch().ownLeases()));
+          qemu.onAcquired(OwnLeases.heldBy(qemu.named().pid(), daemon.watch().ownLeases()));
       case AcquireResult.Refused refused ->
           throw new IOException(
               refused.refusal().code().isInUse()
@@ -592,8 +600,12 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
         switch (qemu.ending()) {
           case CRASHED -> GuestWatch.Ending.CRASHED;
           case MIGRATED -> GuestWatch.Ending.MIGRATED;
-          default -> destroyed.remove(qemu) ? GuestWatch.Ending.DESTROYED : qemu.phase().compareTo(Qemu.Phase.RUNNING) < 0 ? GuestWatch.Ending.START_FAILED
-                  : GuestWatch.Ending.INTENDED;
+          default ->
+              destroyed.remove(qemu)
+                  ? GuestWatch.Ending.DESTROYED
+                  : qemu.phase().compareTo(Qemu.Phase.RUNNING) < 0
+                      ? GuestWatch.Ending.START_FAILED
+                      : GuestWatch.Ending.INTENDED;
         });
     if (watched.remove(qemu) || qemu.phase().compareTo(Qemu.Phase.RUNNING) >= 0) {
       exits.add(new Exit(SimGuestProcess.of(world, qemu), host.now()));
@@ -709,7 +721,9 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     SimDefinition definition = archive.running().orElseThrow();
     UUID guest = lost.record().uuid();
     boolean isRequested = world.commands().isOpen(Request.Kind.START, definition.guest(), host);
-    if (isRequested) { definition.guest().isToBeStarted(); }
+    if (isRequested) {
+      definition.guest().isToBeStarted();
+    }
     // A guest that comes back to its own host fits as it did before.
     boolean needsRoom = !lost.record().run().machine().equals(host.machine());
     if (host.files()
@@ -732,12 +746,13 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
       }
 
       @Override
-      public void run(BooleanSupplier isRecording, BooleanSupplier isCalledOff) throws LibvirtException {
+      public void run(BooleanSupplier isRecording, BooleanSupplier isCalledOff)
+          throws LibvirtException {
         killedStarts.remove(guest);
         if (isRequested && lost.record().wish().orElse(null) instanceof Wish.Run) {
- definition.guest().wishes().isBeingStarted();
-}
- restart(definition, needsRoom, isCalledOff);
+          definition.guest().wishes().isBeingStarted();
+        }
+        restart(definition, needsRoom, isCalledOff);
       }
 
       @Override
@@ -752,7 +767,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     };
   }
 
-  private void restart(SimDefinition definition, boolean needsRoom, BooleanSupplier isCalledOff) throws LibvirtException {
+  private void restart(SimDefinition definition, boolean needsRoom, BooleanSupplier isCalledOff)
+      throws LibvirtException {
     if (faults.contains(Fault.DELAYS_STARTS)) {
       daemon.spawn(
           "late start",
@@ -760,7 +776,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
             while (faults.contains(Fault.DELAYS_STARTS)) {
               daemon.tasks().sleep(Duration.ofSeconds(1));
             }
-            try { start(definition, Vm.Start.RESTART, needsRoom);
+            try {
+              start(definition, Vm.Start.RESTART, needsRoom);
             } catch (IOException e) {
               host.report("libvirt: " + e.getMessage());
             }
@@ -771,7 +788,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
       awaitAnswer(OVERLOADED_START, isCalledOff);
     }
     int interventions = definition.guest().interventions();
-    try { startForDaemon(definition, Vm.Start.RESTART, needsRoom);
+    try {
+      startForDaemon(definition, Vm.Start.RESTART, needsRoom);
     } catch (LibvirtException e) {
       definition.guest().restartHasFailed(interventions);
       throw e;
@@ -792,7 +810,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     }
   }
 
-  private void startForDaemon(SimDefinition definition, Vm.Start how, boolean needsRoom) throws LibvirtException {
+  private void startForDaemon(SimDefinition definition, Vm.Start how, boolean needsRoom)
+      throws LibvirtException {
     try {
       if (faults.contains(Fault.REFUSES_STARTS)) {
         throw new IOException("network lan is not active");
@@ -810,10 +829,13 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     boolean isRequested = world.commands().isOpen(Request.Kind.START, vm, host);
     if (isRequested) {
       vm.commandBegins();
- vm.wishes().isBeingStarted();
+      vm.wishes().isBeingStarted();
     }
     try {
-      startForDaemon(host.files().defined(guest).orElseThrow().definition(), Vm.Start.BY_HAND, isRequested && vm.stored().isPresent());
+      startForDaemon(
+          host.files().defined(guest).orElseThrow().definition(),
+          Vm.Start.BY_HAND,
+          isRequested && vm.stored().isPresent());
     } finally {
       if (isRequested) {
         vm.commandEnds();

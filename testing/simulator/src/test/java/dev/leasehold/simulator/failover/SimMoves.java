@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.ha.control.GuestMoves;
 import dev.leasehold.ha.placement.Mobility;
+import dev.leasehold.ha.ports.GuestMoves;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
@@ -29,8 +29,6 @@ import java.util.stream.Stream;
 final class SimMoves implements GuestMoves {
   /** How long the memory of a guest is copied before the switch-over. */
   private static final int COPY_SECONDS = 4;
-
-  
 
   /** The moments in the work on a request at which a fault can strike. */
   enum Step {
@@ -203,7 +201,7 @@ final class SimMoves implements GuestMoves {
         daemon.tasks().sleep(Duration.ofSeconds(1));
         percent = Math.min(99, percent + 100 / COPY_SECONDS);
       }
-      if (canContinue() ) {
+      if (canContinue()) {
         world.driver().reaches(Step.SWITCH_OVER, host, guest);
         guest.leaves(host);
         target.spawn("arrival", this::receive);
@@ -232,7 +230,13 @@ final class SimMoves implements GuestMoves {
           source.halt(Optional.of(Halt.NOT_RESUMED));
           return;
         }
-        target.libvirt().receive(source, isPersistent, SimLibvirt.MigrationStep.END, !world.commands().hasNamed(target.host(), host));
+        target
+            .libvirt()
+            .receive(
+                source,
+                isPersistent,
+                SimLibvirt.MigrationStep.END,
+                !world.commands().hasNamed(target.host(), host));
         hasSucceeded = true;
         world.driver().reaches(Step.ARRIVAL, target.host(), source.guest());
       } finally {
@@ -319,10 +323,12 @@ final class SimMoves implements GuestMoves {
   public void shutDown(UUID guest) throws LibvirtException {
     reach(Step.SHUTDOWN, guest);
     Qemu qemu = process(guest);
- qemu.guest().isToldToEnd(qemu); if (!qemu.guest().has(Vm.Trait.IGNORES_SHUTDOWN)) {
+    qemu.guest().isToldToEnd(qemu);
+    if (!qemu.guest().has(Vm.Trait.IGNORES_SHUTDOWN)) {
       world
           .scheduler()
-          .after(world.driver().shutdownTime(qemu.guest()),
+          .after(
+              world.driver().shutdownTime(qemu.guest()),
               () -> {
                 if (qemu.runs()) {
                   qemu.end(End.ON_PURPOSE);
@@ -336,8 +342,8 @@ final class SimMoves implements GuestMoves {
   public void destroy(UUID guest) throws LibvirtException {
     reach(Step.SHUTDOWN, guest);
     Qemu qemu = process(guest);
- qemu.guest().isToldToEnd(qemu);
- daemon.libvirt().destroy(qemu, true);
+    qemu.guest().isToldToEnd(qemu);
+    daemon.libvirt().destroy(qemu, true);
   }
 
   @Override

@@ -4,13 +4,13 @@ package dev.leasehold.simulator.failover;
 import dev.leasehold.cluster.LeaseVersion;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.engine.resource.ResourceLocation;
-import dev.leasehold.ha.control.GuestReason;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.Request;
+import dev.leasehold.ha.rules.GuestReason;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -88,8 +88,8 @@ final class Vm {
     /** The guest changes its memory faster than a migration copies it. */
     BUSY,
     IGNORES_SHUTDOWN,
- /** The guest needs six minutes to shut down. */
- SLOW_SHUTDOWN,
+    /** The guest needs six minutes to shut down. */
+    SLOW_SHUTDOWN,
     HANGING_DISK,
     UNMOUNTED_DISK,
     /** The header of the guest's image names a file of the host. */
@@ -101,7 +101,7 @@ final class Vm {
   }
 
   private final World world;
- private final WishCheck wishes;
+  private final WishCheck wishes;
   private final String name;
   private final UUID uuid;
   private final int number;
@@ -114,8 +114,8 @@ final class Vm {
   private long reportedDowntime;
   private Optional<Qemu> handedOver = Optional.empty();
 
- /** The last process for which a daemon has had a request to stop it. */
- private Optional<Qemu> wishedToStop = Optional.empty();
+  /** The last process for which a daemon has had a request to stop it. */
+  private Optional<Qemu> wishedToStop = Optional.empty();
 
   private Intent intent = Intent.STOPPED;
   private Optional<Qemu> last = Optional.empty();
@@ -179,7 +179,7 @@ final class Vm {
 
   Vm(World world, String name, UUID uuid, int number, int diskCount, boolean hasFirmware) {
     this.world = world;
- this.wishes = new WishCheck(world, this);
+    this.wishes = new WishCheck(world, this);
     this.name = name;
     this.uuid = uuid;
     this.number = number;
@@ -191,10 +191,10 @@ final class Vm {
   }
 
   WishCheck wishes() {
- return wishes;
-}
+    return wishes;
+  }
 
- UUID uuid() {
+  UUID uuid() {
     return uuid;
   }
 
@@ -433,7 +433,8 @@ final class Vm {
         .flatMap(it -> it.running().stream())
         .forEach(other -> scheduler.fail("runs-twice", other + " and " + qemu));
     checkFirmware(qemu);
- wishes.beginsToRun(qemu, how); if (how == Start.RESTART) {
+    wishes.beginsToRun(qemu, how);
+    if (how == Start.RESTART) {
       if (intent == Intent.STOPPED) {
         scheduler.fail("was-stopped", qemu + " is restarted");
       }
@@ -473,14 +474,16 @@ final class Vm {
   }
 
   /** A daemon has libvirt shut a process down, or destroy it. */
- void isToldToEnd(Qemu qemu) {
- if (world.commands().isOpen(Request.Kind.STOP, this, qemu.host())) {
- wishedToStop = Optional.of(qemu);
-}
- wishes.isToldToEnd(qemu);
-}
+  void isToldToEnd(Qemu qemu) {
+    if (world.commands().isOpen(Request.Kind.STOP, this, qemu.host())) {
+      wishedToStop = Optional.of(qemu);
+    } else {
+      leaves(qemu.host());
+    }
+    wishes.isToldToEnd(qemu);
+  }
 
- /** A migration begins or ends. It changes nothing in what is expected of the guest. */
+  /** A migration begins or ends. It changes nothing in what is expected of the guest. */
   void migrates(int change) {
     commands += change;
   }
@@ -672,19 +675,22 @@ final class Vm {
     }
   }
 
-  /** A daemon writes a record. Once that has named a destination, a shutdown may count as part of a move. */
+  /**
+   * A daemon writes a record. Once that has named a destination, a shutdown may count as part of a
+   * move.
+   */
   void isRecordedAs(GuestRecord next) {
     if (last.filter(it -> it.isOf(next) && it.runs()).isPresent()) {
       if (next.destination().isPresent()) {
- handedOver = last;
-}
+        handedOver = last;
+      }
       if (next.isToStop()) {
         wishedToStop = last;
       }
     }
   }
 
-  /** A daemon migrates the guest away from a host, and so may undefine it there. */
+  /** A daemon moves the guest away from a host, and so may undefine it there. */
   void leaves(FailoverHost host) {
     mayUndefine.add(host);
   }
@@ -734,8 +740,10 @@ final class Vm {
 
   /** Whether the guest should run, and does not. */
   boolean isDown() {
-    boolean hasStopped = wishedToStop.equals(last) && stored().filter(it -> it.isToStop() || it.run().end() == End.ON_PURPOSE).isPresent();
- return intent == Intent.RUNS && running().isEmpty() && !hasStopped;
+    boolean hasStopped =
+        wishedToStop.equals(last)
+            && stored().filter(it -> it.isToStop() || it.run().end() == End.ON_PURPOSE).isPresent();
+    return intent == Intent.RUNS && running().isEmpty() && !hasStopped;
   }
 
   /** Returns for how long the guest has been down or halted although it should run; else 0. */

@@ -78,7 +78,10 @@ final class WishCheck {
           isOfGuest
               || (wish.equals(Optional.of(Kind.STOP))
                   && world.commands().made().stream()
-                      .anyMatch(it -> it.id().equals(request.subject()) && it.subject().equals(guest.uuid())));
+                      .anyMatch(
+                          it ->
+                              it.id().equals(request.subject())
+                                  && it.subject().equals(guest.uuid())));
       default -> false;
     };
   }
@@ -118,7 +121,9 @@ final class WishCheck {
       return !isAlarm(it -> it.decision().isDown());
     }
     // Vm checks that a guest which was shut down for a move runs again.
-    return told.filter(Qemu::runs).isPresent() && guest.running().equals(told) && !isAlarm(it -> it.decision().isShutdownOverdue());
+    return told.filter(Qemu::runs).isPresent()
+        && guest.running().equals(told)
+        && !isAlarm(it -> it.decision().isShutdownOverdue());
   }
 
   private boolean isAlarm(Predicate<GuestScheduler.Status> isAlarming) {
@@ -127,7 +132,8 @@ final class WishCheck {
         .allMatch(
             daemon ->
                 daemon.controllers().scheduler().status().stream()
-                    .anyMatch(it -> it.record().uuid().equals(guest.uuid()) && isAlarming.test(it)));
+                    .anyMatch(
+                        it -> it.record().uuid().equals(guest.uuid()) && isAlarming.test(it)));
   }
 
   @Override

@@ -61,11 +61,11 @@ final class World implements AutoCloseable {
     }
 
     /** How many nanoseconds a guest needs to shut down. */
- default long shutdownTime(Vm guest) {
- return (guest.has(Vm.Trait.SLOW_SHUTDOWN) ? 360 : 3) * SECOND;
-}
+    default long shutdownTime(Vm guest) {
+      return (guest.has(Vm.Trait.SLOW_SHUTDOWN) ? 360 : 3) * SECOND;
+    }
 
- /** Whether QEMU fails while it starts. */
+    /** Whether QEMU fails while it starts. */
     default boolean failsToStart() {
       return false;
     }

@@ -111,7 +111,7 @@ final class Mutants {
         Mutant.of("guests: a lease that was released counts as lost")
             .patch(
                 "ha",
-                "control.LeaseEvidence",
+                "rules.LeaseEvidence",
                 "(isExplained && isRecordedVersion)",
                 "isRecordedVersion")
             .inScenario("failover/a-guest-is-stopped-just-before-the-power-fails.txt")
@@ -126,7 +126,7 @@ final class Mutants {
             .inScenario("slow-storage/ten-guests-fail-over.txt")
             .causing("stalls"),
         Mutant.of("slow storage: all reads of a snapshot share one deadline")
-            .patch("ha", "control.ClusterReader", "isUndoubted ? STALE_IF_SLOW : STALE", "STALE")
+            .patch("ha", "recorder.ClusterReader", "isUndoubted ? STALE_IF_SLOW : STALE", "STALE")
             .inScenario("slow-storage/two-hosts-compete-while-reads-are-slow-too.txt")
             .causing("stalls"),
         Mutant.of("headline: any snapshot proves that guests run")
@@ -150,12 +150,12 @@ final class Mutants {
             .inScenario("fencing/a-host-without-a-watchdog-freezes.txt")
             .causing("runs-twice"),
         Mutant.of("guests: a start does not wait for the last host's firmware state")
-            .patch("ha", "control.FirmwareRules", "!last.isFinal() && mayBeRecorded", "false")
+            .patch("ha", "rules.FirmwareRules", "!last.isFinal() && mayBeRecorded", "false")
             .inScenario("firmware/the-last-host-cannot-record-the-state.txt")
             .causing("old-firmware"),
         Mutant.of("guests: the files of a transient guest are not held open")
             .patch(
-                "ha", "control.HeldFirmware", "return isAwaitedBy(kept.record())", "return false")
+                "ha", "recorder.HeldFirmware", "return isAwaitedBy(kept.record())", "return false")
             .inScenario("firmware/a-transient-guest-writes-as-it-shuts-down.txt")
             .causing("old-firmware"));
   }
@@ -165,14 +165,14 @@ final class Mutants {
         Mutant.of("guests: a host trusts its own firmware files")
             .patch(
                 "ha",
-                "control.FirmwareRules",
+                "rules.FirmwareRules",
                 "if (!isNewest(copy)) {",
                 "if (copy.written().isEmpty()) {")
             .causing("old-firmware"),
         Mutant.of("guests: the firmware state is not saved after the end of a run")
             .patch(
                 "ha",
-                "control.StopRecorder",
+                "recorder.StopRecorder",
                 "byPath.addAll(changed.keySet());",
                 "byPath.addAll(EnumSet.noneOf(FirmwareKind.class));")
             .causing("old-firmware"),
@@ -180,13 +180,12 @@ final class Mutants {
             .patch(
                 "ha",
                 "control.GuestController",
-                "case INTENDED, DESTROYED -> GuestNote.Cause.ON_PURPOSE;",
-                "case INTENDED, DESTROYED -> GuestNote.Cause.CRASHED;")
+                "case INTENDED -> GuestNote.Cause.ON_PURPOSE;",
+                "case INTENDED -> GuestNote.Cause.CRASHED;")
             .from(26)
             .causing("was-stopped"),
         Mutant.of("guests: a guest waits for ever for the reboot of its host")
-            .patch(
-                "ha", "control.RestartRules", "&& !host.isOver(downtime.since(), rebootWait)", "")
+            .patch("ha", "rules.RestartRules", "&& !host.isOver(downtime.since(), rebootWait)", "")
             .from(103)
             .within(500)
             .causing("stays-down"),
@@ -194,7 +193,7 @@ final class Mutants {
             .from(33)
             .patch(
                 "ha",
-                "control.LeaseEvidence",
+                "rules.LeaseEvidence",
                 "if (isUntouched) {",
                 "if (isUntouched && !isStarters) {")
             .within(500)
