@@ -42,6 +42,8 @@ public final class ClusterReader {
    */
   private static final Duration STALE_IF_SLOW = Duration.ofMinutes(10);
 
+  private static final int MAX_POLICY_READS = 3;
+
   private final Ports ports;
 
   /** The first offer that this daemon has read of each machine. */
@@ -208,15 +210,20 @@ public final class ClusterReader {
 
   /**
    * Reads the policies anew, because a drain may have begun since the last {@link ClusterSnapshot}.
-   * If the read fails, that snapshot's policies are used, because a wrong home does less harm than
-   * a missing record.
+   * If the read keeps failing, that snapshot's policies are used, because a wrong home does less
+   * harm than a missing record.
    */
   private Home.MovePolicies policiesOfMove(GuestRecord before) throws IOException {
-    try {
-      return ports.store().policiesOfMove(before);
-    } catch (IOException e) {
-      FailoverFacts facts = last.orElseThrow(() -> e).facts();
-      return new Home.MovePolicies(facts.policyOf(before), facts.policyOf(before.run().machine()));
+    for (int reads = 1; ; reads++) {
+      try {
+        return ports.store().policiesOfMove(before);
+      } catch (IOException e) {
+        if (reads == MAX_POLICY_READS) {
+          FailoverFacts facts = last.orElseThrow(() -> e).facts();
+          return new Home.MovePolicies(
+              facts.policyOf(before), facts.policyOf(before.run().machine()));
+        }
+      }
     }
   }
 

@@ -539,7 +539,7 @@ public final class RunRecorder {
       boolean isWishedStart =
           process.isStarting()
               && !process.migrates()
-              && before
+              && stored
                   .filter(
                       it ->
                           it.run().end() == End.DRAINED

@@ -32,7 +32,7 @@ public enum Action {
   FENCE,
 
   /** Records that a drain has stopped the guest, because its host has died before it could. */
-  RECORD_HAND_OVER,
+  RECORD_DRAINED,
 
   /** Records the stop that a person has asked for, because its host has died before it could. */
   RECORD_WISHED_STOP,

@@ -240,8 +240,8 @@ public record GuestMachine(GuestView view) {
     if (record.isToStop() && liveness.isGone()) {
       return lostWhileStopping(record, liveness);
     }
-    if (record.destination().isPresent() && hasEndedWithItsHost(record, liveness)) {
-      return lostWhileMovingCold();
+    if (record.destination().isPresent() && isLostWithItsHost(record, liveness)) {
+      return lostWhileMovingCold(record, liveness);
     }
     End end = record.run().end();
     if (end == End.MIGRATED || (end == End.UNKNOWN && record.wantsFailover())) {
@@ -256,11 +256,6 @@ public record GuestMachine(GuestView view) {
       return RestartRules.isWorthFencing(view, record)
           ? decision.withAction(Action.FENCE)
           : decision;
-    }
-    if (record.destination().isPresent() && end == End.NONE) {
-      // The host of a cold move has died without a watchdog. Even a guest without HA waits for it.
-      return waitingForFencing(record)
-          .during(view.downtime(Optional.of(record)).blockedAt(view.host().nanos(), Duration.ZERO));
     }
     return endedWithoutHa(record, liveness);
   }
@@ -307,17 +302,21 @@ public record GuestMachine(GuestView view) {
   }
 
   /**
-   * Whether the guest's host has died before it had recorded the guest's end, and the guest has
-   * provably ended with it. The proof is a watchdog, a fencing, or that host's own return.
+   * Whether the guest's host has lost its lease before it could record the end of the guest's run.
    */
-  private boolean hasEndedWithItsHost(GuestRecord record, Liveness liveness) {
-    return record.run().end() == End.NONE
-        && liveness.isGone()
-        && !record.hasRestartAttempt()
-        && (record.run().watchdog()
-            || liveness == Liveness.FENCED
-            || liveness == Liveness.LEFT
-            || record.isUnderHostId(view.host().settings().machine(), cluster().hosts().me()));
+  private static boolean isLostWithItsHost(GuestRecord record, Liveness liveness) {
+    return record.run().end() == End.NONE && liveness.isGone() && !record.hasRestartAttempt();
+  }
+
+  /**
+   * Whether a guest whose host has lost its lease cannot run there any more: a watchdog has reset
+   * that host, it was fenced, it has left in order, or it is this host, and has joined anew.
+   */
+  private boolean isEndProven(GuestRecord record, Liveness liveness) {
+    return record.run().watchdog()
+        || liveness == Liveness.FENCED
+        || liveness == Liveness.LEFT
+        || record.isUnderHostId(view.host().settings().machine(), cluster().hosts().me());
   }
 
   // ---- what a person has asked for ----
@@ -344,23 +343,30 @@ public record GuestMachine(GuestView view) {
    * stop once its end is proven.
    */
   private Decision lostWhileStopping(GuestRecord record, Liveness liveness) {
-    return hasEndedWithItsHost(record, liveness)
+    return isEndProven(record, liveness)
         ? Decision.of(STOPPED, PLAIN).withAction(Action.RECORD_WISHED_STOP)
         : Decision.of(UNKNOWN, STOP_UNPROVEN, record.run().host(), StartAdvice.hostOperand(record));
   }
 
   /**
-   * The guest's host has died during a cold move, and the guest has provably ended with it, whether
-   * it had shut down or not. Any host now records the end {@link End#DRAINED}, as the dead host
-   * would have. By that end the guest is lost, even without HA, so {@link RestartRules#lost} starts
-   * it: on the destination in its wish, or on any host with room if the destination dies, fails, or
-   * has not started it within three minutes.
+   * The guest's host has died during a cold move, whether the guest had shut down or not. Once the
+   * guest's end is proven, any host records it as {@link End#DRAINED}, as the dead host would have.
+   * By that end the guest is lost even without HA, so {@link RestartRules#lost} starts it: on the
+   * destination in its wish, or on any host with room if the destination dies, fails, or has not
+   * started it within three minutes.
    *
-   * <p>While the end is not proven, because the dead host has no watchdog and nobody has fenced it,
-   * this method is not reached, and no host starts the guest.
+   * <p>Without that proof no host starts the guest, and all report that it waits for fencing.
    */
-  private Decision lostWhileMovingCold() {
-    return unchanged().withAction(Action.RECORD_HAND_OVER);
+  private Decision lostWhileMovingCold(GuestRecord record, Liveness liveness) {
+    if (isEndProven(record, liveness)) {
+      return unchanged().withAction(Action.RECORD_DRAINED);
+    }
+    if (record.wantsFailover()) {
+      return RestartRules.lost(
+          view, record); // It waits in the same way, unless HA is switched off.
+    }
+    Downtime waited = view.downtime(Optional.of(record));
+    return waitingForFencing(record).during(waited.blockedAt(view.host().nanos(), Duration.ZERO));
   }
 
   /**
@@ -410,7 +416,7 @@ public record GuestMachine(GuestView view) {
     if (obstacle.isPresent()) {
       return Decision.of(UNKNOWN, HOST_UNRESPONSIVE_WITH_OBSTACLE, obstacle.get());
     }
-    return record.wantsFailover()
+    return isToRun
         ? Decision.of(FAILING_OVER, HOST_UNRESPONSIVE).failingOverAt(freeAt(record))
         : Decision.of(UNKNOWN, HOST_UNRESPONSIVE);
   }

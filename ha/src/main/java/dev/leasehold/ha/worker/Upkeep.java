@@ -110,7 +110,7 @@ public record Upkeep(
     switch (action) {
       case ENABLE_AUTOSTART -> enableAutostart(view.process().orElseThrow().name());
       case UNDEFINE -> leftover.run();
-      case RECORD_HAND_OVER -> end(view.record().orElseThrow(), End.DRAINED);
+      case RECORD_DRAINED -> end(view.record().orElseThrow(), End.DRAINED);
       case RECORD_WISHED_STOP -> end(view.record().orElseThrow(), End.ON_PURPOSE);
       case RECORD_UNKNOWN_END -> end(view.record().orElseThrow(), End.UNKNOWN);
       case RECORD_ARRIVAL -> {

@@ -132,4 +132,16 @@ class GuestLogTest {
     assertThat(endingOf(START + BY_LIBVIRT + reason("destroyed") + START)).isEmpty();
     assertThat(endingOf("the rest of a rotated line" + reason("saved"))).contains(Ending.DESTROYED);
   }
+
+  @Test
+  void onlyAnExitWithoutAnErrorOfQemuIsSilent() {
+    String exited = "internal error: process exited while connecting to monitor: ";
+
+    assertThat(GuestLog.isSilentExit(exited)).isTrue();
+    assertThat(GuestLog.isSilentExit(exited + "qemu-system-x86_64: warning: host lacks a feature"))
+        .isTrue();
+    assertThat(GuestLog.isSilentExit(exited + "qemu-system-x86_64: cannot set up guest memory"))
+        .isFalse();
+    assertThat(GuestLog.isSilentExit("internal error: Process exited prior to exec")).isFalse();
+  }
 }

@@ -40,6 +40,7 @@ final class Share {
   record Content(byte[] bytes, String stamp) {}
 
   private final World world;
+  private final Map<String, Long> changedAt = new TreeMap<>();
   private final SortedMap<String, Content> files = new TreeMap<>();
   private final List<Change> recent = new ArrayList<>();
   private final Map<UUID, Optional<RecordWithArchive>> newest = new HashMap<>();
@@ -196,8 +197,14 @@ final class Share {
     return Home.nameOf(record, policy(record.uuid().toString()));
   }
 
+  /** Whether a policy has been changed since a time. */
+  boolean hasChangedSince(String what, long time) {
+    return changedAt.getOrDefault(what, Long.MIN_VALUE) >= time;
+  }
+
   /** Changes a policy. */
   void change(String what, UnaryOperator<Policy> change) {
+    changedAt.put(what, world.scheduler().now());
     var _ =
         run(
             store -> {

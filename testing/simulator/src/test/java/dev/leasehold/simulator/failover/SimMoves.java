@@ -169,6 +169,7 @@ final class SimMoves implements GuestMoves {
   @Override
   public PreparedMigration prepareMigration(Guest guest, Optional<GuestRecord> record, String other)
       throws LibvirtException {
+    world.guest(guest.uuid()).leaves(host);
     reach(Step.PREPARATION, guest.uuid());
     return () -> {
       Transfer transfer = new Transfer(process(guest.uuid()), at(other));
@@ -203,7 +204,7 @@ final class SimMoves implements GuestMoves {
       }
       if (canContinue()) {
         world.driver().reaches(Step.SWITCH_OVER, host, guest);
-        guest.leaves(host);
+
         target.spawn("arrival", this::receive);
         while (!isReceived && !target.group().dead()) {
           daemon.tasks().sleep(Duration.ofMillis(100));
@@ -319,11 +320,20 @@ final class SimMoves implements GuestMoves {
         .filter(_ -> world.guest(guest.uuid()).has(Vm.Trait.REPLACED_IMAGE));
   }
 
-  @Override
-  public void shutDown(UUID guest) throws LibvirtException {
+  /** Returns the process that libvirt ends. A person may have started it during the call. */
+  private Qemu reachShutdown(UUID guest) throws LibvirtException {
+    Optional<Qemu> meant = daemon.libvirt().processOf(guest);
     reach(Step.SHUTDOWN, guest);
     Qemu qemu = process(guest);
-    qemu.guest().isToldToEnd(qemu);
+    if (meant.equals(Optional.of(qemu))) {
+      qemu.guest().isToldToEnd(qemu);
+    }
+    return qemu;
+  }
+
+  @Override
+  public void shutDown(UUID guest) throws LibvirtException {
+    Qemu qemu = reachShutdown(guest);
     if (!qemu.guest().has(Vm.Trait.IGNORES_SHUTDOWN)) {
       world
           .scheduler()
@@ -340,9 +350,7 @@ final class SimMoves implements GuestMoves {
 
   @Override
   public void destroy(UUID guest) throws LibvirtException {
-    reach(Step.SHUTDOWN, guest);
-    Qemu qemu = process(guest);
-    qemu.guest().isToldToEnd(qemu);
+    Qemu qemu = reachShutdown(guest);
     daemon.libvirt().destroy(qemu, true);
   }
 

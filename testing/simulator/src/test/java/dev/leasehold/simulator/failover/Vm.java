@@ -138,8 +138,10 @@ final class Vm {
   /** The newest state that has reached the storage. */
   private final Map<FirmwareKind, Integer> recorded = new EnumMap<>(FirmwareKind.class);
 
-  /** The value of {@link #recorded} when a start has last got the guest's leases. */
-  private Map<FirmwareKind, Integer> recordedAtStart = Map.of();
+  /**
+   * The value of {@link #recorded} whenever a start has got the guest's leases since its last run.
+   */
+  private final List<Map<FirmwareKind, Integer>> recordedAtStarts = new ArrayList<>();
 
   /** When the guest last wrote its firmware state, or brought it to another host. */
   private long writtenAt;
@@ -175,6 +177,7 @@ final class Vm {
   /** Who has asked for each process that no daemon has begun to record. */
   private final Map<Qemu, Start> unrecorded = new LinkedHashMap<>();
 
+  private final Map<Qemu, Long> createdAt = new HashMap<>();
   private final Set<Qemu> namedAsWriter = new HashSet<>();
 
   Vm(World world, String name, UUID uuid, int number, int diskCount, boolean hasFirmware) {
@@ -287,7 +290,7 @@ final class Vm {
 
   /** A start has got the guest's leases. It cannot know what a host that was dead records later. */
   void hasAcquiredLeases() {
-    recordedAtStart = Map.copyOf(recorded);
+    recordedAtStarts.add(Map.copyOf(recorded));
   }
 
   /** A daemon has removed the guest's record, because the storage took no write. */
@@ -360,7 +363,8 @@ final class Vm {
             && stored().filter(it -> before.isOf(it) && !it.run().isArrival()).isEmpty();
     boolean isRescued = withOpenFirmware.equals(last) && !hasLostRecord;
     if (before.host().mayHaveDiedSince(writtenAt)) {
-      return isLastRecorded || Integer.valueOf(found).equals(recordedAtStart.get(kind));
+      return isLastRecorded
+          || recordedAtStarts.stream().anyMatch(it -> it.getOrDefault(kind, 0) == found);
     }
     return isLastRecorded && ((isNewestRemoved && !isRescued) || isTraceless);
   }
@@ -369,6 +373,7 @@ final class Vm {
 
   void getsProcess(Qemu qemu, Start how) {
     unrecorded.put(qemu, how);
+    createdAt.put(qemu, world.scheduler().now());
   }
 
   /** A daemon that has read one record of the guest is about to write the next. */
@@ -393,7 +398,18 @@ final class Vm {
     boolean changes = hasMoved && isByPerson && !policies.ofSource().drained();
     String expected = changes ? host : world.records().homeOf(before);
     String found = world.records().homeOf(next);
-    if (!found.equals(expected)) {
+    // If a drain has begun or ended during the start, the start is both before and after that.
+    boolean isEither =
+        isByPerson
+            && (found.equals(host) || found.equals(world.records().homeOf(before)))
+            && createdAt.entrySet().stream()
+                .anyMatch(
+                    it ->
+                        it.getKey().isOf(next)
+                            && world
+                                .records()
+                                .hasChangedSince(before.run().machine(), it.getValue()));
+    if (!found.equals(expected) && !isEither) {
       world
           .scheduler()
           .fail(
@@ -462,7 +478,7 @@ final class Vm {
     last = Optional.of(qemu);
     intent = Intent.RUNS;
     ended.clear();
-    recordedAtStart = Map.of();
+    recordedAtStarts.clear();
     wasWritten = false;
     leftovers.remove(qemu.host());
   }
@@ -715,7 +731,9 @@ final class Vm {
 
   private boolean storageShowsStopOf(Qemu qemu) {
     if (!qemu.isRecorded()) {
-      return disks.stream().allMatch(disk -> isFree(disk));
+      // A restart that has failed frees the leases too.
+      return stored().filter(GuestRecord::hasRestartAttempt).isEmpty()
+          && disks.stream().allMatch(this::isFree);
     }
     Optional<GuestRecord> record = stored().filter(it -> qemu.isOf(it) && !it.hasRestartAttempt());
     return record.isPresent()
