@@ -147,9 +147,10 @@ final class OrderBook {
     boolean isFound = false;
     for (Job job : jobs) {
       Optional<Order> order = job.openOrders().filter(it -> it.guest().equals(subject)).findAny();
-      if (order.filter(Order::isOverdue).isPresent()) {
+      if (order.filter(it -> it.isOverdue() && mayWithdraw(it)).isPresent()) {
         job.withdrawn.add(subject);
-      } else if (order.isPresent() || (job.request.id().equals(subject) && !job.isFinal)) {
+      } else if (order.filter(it -> !it.isOverdue()).isPresent()
+          || (job.request.id().equals(subject) && !job.isFinal)) {
         job.isCancelled = true;
       } else {
         continue;
@@ -173,7 +174,22 @@ final class OrderBook {
         .anyMatch(
             job ->
                 job.withdrawn.contains(guest)
-                    && job.openOrders().anyMatch(it -> it.guest().equals(guest)));
+                    && job.openOrders()
+                        .anyMatch(it -> it.guest().equals(guest) && mayWithdraw(it)));
+  }
+
+  /** Once its guest has shut down, an order can no longer be cancelled. */
+  private static boolean mayWithdraw(Order order) {
+    return order.stage() == Stage.AWAITING_EXIT || order.stage() == Stage.WITHDRAWING;
+  }
+
+  /** Whether the last cancellation of a guest's overdue order has come before the guest's exit. */
+  private boolean hasWithdrawn(UUID guest) {
+    return jobs.reversed().stream()
+        .filter(job -> job.withdrawn.contains(guest))
+        .limit(1)
+        .flatMap(job -> job.outcomes.stream())
+        .anyMatch(it -> it.code() == Code.SHUTDOWN_CANCELLED);
   }
 
   /** Forgets the jobs that are long over, and returns the replies of the others. */
@@ -310,7 +326,11 @@ final class OrderBook {
       if (job.request.kind() == Request.Kind.CANCEL) {
         UUID guest = job.request.subject();
         if (!isWithdrawing(guest)) {
-          finish(job, Code.WISH_WITHDRAWN.of(guests.nameOf(guest)));
+          finish(
+              job,
+              hasWithdrawn(guest)
+                  ? Code.WISH_WITHDRAWN.of(guests.nameOf(guest))
+                  : Code.NOTHING_TO_CANCEL.of(ports.hostName()));
         }
       } else if (isDryRunOfMove(job.request)) {
         superviseDryRun(job, guests);

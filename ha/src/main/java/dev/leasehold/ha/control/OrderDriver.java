@@ -59,6 +59,7 @@ final class OrderDriver {
             orders.subList(1, orders.size()),
             orders.stream().filter(book::isCancelled).toList(),
             book.hasTurn(first),
+            ledger.wasRead(),
             result.isPresent() ? Optional.empty() : work.map(Work::view),
             result));
   }

@@ -42,6 +42,7 @@ public final class GuestLedger {
   // This object's monitor guards the following fields.
   private Optional<GuestRecord> record = Optional.empty();
   private Optional<Long> readAt = Optional.empty();
+  private boolean wasListed;
   private GuestNote note;
   private GuestNote storedNote;
   private Optional<Departure> departure = Optional.empty();
@@ -69,6 +70,11 @@ public final class GuestLedger {
     return record;
   }
 
+  /** Whether this daemon knows yet if the guest has a record. */
+  public synchronized boolean wasRead() {
+    return wasListed || readAt.isPresent();
+  }
+
   /**
    * Takes the record from a listing of all records, unless this ledger has read or written the
    * record since that listing began.
@@ -76,6 +82,7 @@ public final class GuestLedger {
    * @return whether the ledger agrees with the listing now
    */
   public synchronized boolean takeListed(Optional<GuestRecord> listed, long listedAt) {
+    wasListed = true;
     if (readAt.filter(at -> listedAt - at <= 0).isEmpty()) {
       record = listed;
     }

@@ -310,20 +310,22 @@ public final class StopRecorder {
 
   /** Returns the record with the end of its run. Forged leases then cannot restart the guest. */
   private GuestRecord ended(GuestRecord record, GuestNote.Ending ending) throws IOException {
-    End end = ending.cause().end();
+    Optional<Wish> wish = standingWish(record);
+    boolean isStop =
+        wish.orElse(null) instanceof Wish.Stop
+            && ending.cause() != GuestNote.Cause.MIGRATED
+            && ending.cause() != GuestNote.Cause.OPEN;
+    End end = isStop ? End.ON_PURPOSE : ending.cause().end();
     if (end == End.NONE) {
       return record;
     }
-    Optional<Wish> wish = standingWish(record);
     // A destroy by a person wins against a cold move. Any other end is the one that it waits for.
     boolean isColdMove =
         wish.orElse(null) instanceof Wish.MoveCold
             && record.destination().isPresent()
             && end != End.MIGRATED
             && ending.cause() != GuestNote.Cause.DESTROYED;
-    if (wish.orElse(null) instanceof Wish.Stop && end != End.MIGRATED) {
-      end = End.ON_PURPOSE;
-    }
+
     if (end == End.ON_PURPOSE || end == End.UNKNOWN) {
       GuestRecord ended = afterPivot(record, runs, ports).ended(isColdMove ? End.DRAINED : end);
       return ending.cause() == GuestNote.Cause.START_FAILED

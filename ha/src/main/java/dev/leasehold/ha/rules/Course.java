@@ -55,9 +55,10 @@ record Course(GuestView view, OrderView orders) {
     return view.record().filter(it -> order().isAbout(it, view.host().settings().machine()));
   }
 
-  /** Whether the record of the order's process lacks the end of that process. */
+  /** Whether the record of the order's process lacks the end of that process, or may lack it. */
   boolean isEndUnrecorded() {
-    return ownRecord().filter(it -> it.run().end() == End.NONE).isPresent();
+    return !orders.isRecordRead()
+        || ownRecord().filter(it -> it.run().end() == End.NONE).isPresent();
   }
 
   /** Whether the guest's record has the order's wish. */
@@ -131,7 +132,9 @@ record Course(GuestView view, OrderView orders) {
    * still act on that wish if this host died.
    */
   Step withdraw() {
-    boolean isWished = isEndUnrecorded() && ownRecord().flatMap(GuestRecord::wish).isPresent();
+    boolean isWished =
+        !orders.isRecordRead()
+            || (isEndUnrecorded() && ownRecord().flatMap(GuestRecord::wish).isPresent());
     return isWished && !orders.isReplaced()
         ? waitFor("the record of " + name())
         : end(Code.SHUTDOWN_CANCELLED.of(name()));

@@ -13,6 +13,8 @@ import java.util.Optional;
  * @param later the orders that wait behind it
  * @param cancelled those of all these orders that a person has cancelled
  * @param hasTurn whether the order may begin. A host makes one move and one fetch at a time
+ * @param isRecordRead false until this daemon has read the guest's record, or found that it has
+ *     none
  * @param worker present while a worker makes the calls of the order's stage
  * @param result what that worker has returned
  */
@@ -22,6 +24,7 @@ public record OrderView(
     List<Order> later,
     List<Order> cancelled,
     boolean hasTurn,
+    boolean isRecordRead,
     Optional<Worker> worker,
     Optional<StageResult> result) {
 

@@ -124,22 +124,21 @@ record MoveCompletion(Errand errand) {
   StageResult confirmStart() throws IOException {
     Optional<GuestRecord> next = errand.ledger().record();
     long recordedAt = errand.ports().nanos();
-    while (!errand.work().isOver(recordedAt, Work.RECORDED)) {
-      errand.work().proceed("waiting for the start of " + errand.name());
-      boolean runs = next.filter(it -> runs(it, recordedAt)).isPresent();
-      if (errand
-          .ledger()
-          .read()
-          .filter(it -> next.filter(it::isSameRun).isPresent() && it.run().end() == End.NONE)
-          .isEmpty()) {
-        break;
-      }
-      if (runs) {
-        return new StageResult.Done();
-      }
-      errand.ports().tasks().sleep(Work.POLL);
-    }
-    return new StageResult.Outdated();
+    Work.Condition isReplaced =
+        () ->
+            errand
+                .ledger()
+                .read()
+                .filter(it -> next.filter(it::isSameRun).isPresent() && it.run().end() == End.NONE)
+                .isEmpty();
+    boolean isDecided =
+        errand
+            .work()
+            .await(
+                "the start of " + errand.name(),
+                Work.RECORDED,
+                () -> isReplaced.holds() || runs(next.orElseThrow(), recordedAt));
+    return isDecided && !isReplaced.holds() ? new StageResult.Done() : new StageResult.Outdated();
   }
 
   private boolean runs(GuestRecord record, long recordedAt) {

@@ -24,6 +24,8 @@ record Overrides(Errand errand) {
   StageResult cancelFailover() throws IOException {
     String name = errand.name();
     Optional<GuestRecord> record = errand.ledger().read();
+    // An autostart that still waits for its turn would undo the stop.
+    errand.ledger().change(it -> it.withAutostart(Optional.empty()));
     if (record.isEmpty()) {
       return Errand.answer(Code.HAS_LEFT.of(name, errand.here()));
     }

@@ -141,6 +141,27 @@ final class Mutants {
                 "if (cluster.isPresent()) report.covered(")
             .inScenario("failover/the-whole-cluster-loses-its-power.txt")
             .causing("false-green"),
+        Mutant.of("guests: the wish of a stop does not prevent a failover")
+            .patch(
+                "ha",
+                "rules.GuestMachine",
+                "if (record.isToStop() && liveness.isGone()) {",
+                "if (false) {")
+            .patch("ha", "record.GuestRecord", "&& !isToStop());", ");")
+            .inScenario("requests/a-stop-outlasts-its-host.txt")
+            .causing("unfulfilled"),
+        Mutant.of("guests: a start on request takes no memory until it has a process")
+            .patch(
+                "ha",
+                "control.GuestController",
+                "isStarting() ? memory() : 0",
+                "inProgress.isStart() ? memory() : 0")
+            .inScenario("requests/three-starts-share-one-account-of-memory.txt")
+            .causing("overfilled"),
+        Mutant.of("guests: the destination of a migration does not ask for room")
+            .patch("ha", "worker.ProcessGate", "&& !wish.mayOvercommit()", "&& false")
+            .inScenario("requests/two-drains-share-one-account-of-memory.txt")
+            .causing("overfilled"),
         Mutant.of("guests: restarts are not counted")
             .patch("ha", "placement.Veto", "< GuestRecord.MAX_RESTARTS", "< Integer.MAX_VALUE")
             .inScenario("crashes/a-guest-crashes-too-often.txt")
