@@ -27,6 +27,7 @@ import dev.leasehold.ha.record.Reply;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
 import dev.leasehold.ha.record.Requests;
+import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.linux.Signals;
 import dev.leasehold.report.hostdaemon.DaemonReport;
@@ -63,6 +64,12 @@ final class Requester {
 
   /** How long the command waits for a host that does not seem to be alive. */
   private static final Duration ABSENCE = Duration.ofMinutes(1);
+
+  /** How many hosts one stop asks, one after the other. */
+  private static final int MAX_HOSTS_OF_STOP = 3;
+
+  /** How long a host that has taken a guest needs to say so in the record. */
+  private static final Duration HAND_OVER = Duration.ofSeconds(4);
 
   private final LeaseholdConfig config;
   private final ThisMachine machine;
@@ -133,6 +140,16 @@ final class Requester {
       this.request = new Request(UUID.randomUUID(), host.addressee(), kind, subject, target, flags);
     }
 
+    /** Whether a stop was refused in a way that a start or a move of the guest would explain. */
+    boolean mayHaveMissedGuest() {
+      return last.flatMap(Reply::failure)
+          .filter(
+              it ->
+                  it.code() == RequestOutcome.Code.BUSY
+                      || it.code() == RequestOutcome.Code.NOT_STOPPED)
+          .isPresent();
+    }
+
     boolean hasSucceeded() {
       return last.filter(it -> it.isFinal() && it.failure().isEmpty()).isPresent();
     }
@@ -181,18 +198,62 @@ final class Requester {
     return exitCode(asked.hasSucceeded());
   }
 
-  /** Like {@link #ask(Asked)}, for the host that runs a guest, or else for this host. */
+  /**
+   * Like {@link #ask(Asked)}, for the host that runs a guest or is starting it, or else for this
+   * host. A stop that finds the guest on its way to another host follows it there.
+   */
   int askItsHost(String guest, Request.Kind kind, Set<Request.Flag> flags)
       throws IOException, Failure {
     Optional<UUID> process = processCalled(guest);
-    // The destination of a migration has a process too, but only the source can cancel the move.
-    boolean goesByRecord = kind == Request.Kind.CANCEL && recordCalled(guest).isPresent();
-    if (process.isPresent() && !goesByRecord) {
-      return ask(daemonOf(machine.name()), kind, process.get(), Optional.empty(), flags);
+    UUID uuid = process.isPresent() ? process.get() : requireRecord(guest).uuid();
+    String host = hostInCharge(uuid, kind);
+    for (int hosts = 1; ; hosts++) {
+      Asked asked = new Asked(daemonOf(host), kind, uuid, Optional.empty(), flags);
+      int exitCode = ask(asked);
+      if (kind != Request.Kind.STOP
+          || hosts == MAX_HOSTS_OF_STOP
+          || isInterrupted()
+          || !asked.mayHaveMissedGuest()) {
+        return exitCode;
+      }
+      Optional<String> next = awaitOtherHost(uuid, host);
+      if (next.isEmpty()) {
+        return exitCode;
+      }
+      host = next.get();
+      printLine("host %s is now asked to stop guest %s".formatted(host, guest));
     }
-    GuestRecord record = requireRecord(guest);
-    String host = runs(record) ? record.run().host() : machine.name();
-    return ask(daemonOf(host), kind, record.uuid(), Optional.empty(), flags);
+  }
+
+  private String hostInCharge(UUID guest, Request.Kind kind) throws IOException {
+    Optional<GuestRecord> record = store.record(guest);
+    Optional<GuestFiles> process = filesCalled(guest.toString());
+    // The destination of a migration has a process too, but only the source can end the move.
+    boolean isOwn =
+        process
+            .filter(
+                it ->
+                    kind == Request.Kind.STOP
+                        && !it.status().is(DomainStatus.Operation.MIGRATION_IN))
+            .isPresent();
+    if (isOwn || record.isEmpty()) {
+      return machine.name();
+    }
+    FailoverFacts facts = facts();
+    return facts.runs(record.get())
+        ? record.get().run().host()
+        : facts.hostStarting(record.get()).orElse(machine.name());
+  }
+
+  /** Waits a moment for the record to name another host than the one that was asked to stop. */
+  private Optional<String> awaitOtherHost(UUID guest, String asked) throws IOException {
+    for (long since = System.nanoTime(); !isOver(since, HAND_OVER); pause("the guest's record")) {
+      String host = hostInCharge(guest, Request.Kind.STOP);
+      if (!host.equalsIgnoreCase(asked)) {
+        return Optional.of(host);
+      }
+    }
+    return Optional.empty();
   }
 
   /**
@@ -364,10 +425,13 @@ final class Requester {
 
   /** Returns the UUID of a guest that has a process on this host, given its name or its UUID. */
   Optional<UUID> processCalled(String guest) {
+    return filesCalled(guest).map(GuestFiles::uuid);
+  }
+
+  private static Optional<GuestFiles> filesCalled(String guest) {
     return LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS).stream()
         .flatMap(name -> GuestFiles.of(name).stream())
         .filter(it -> it.name().equals(guest) || it.uuid().toString().equals(guest))
-        .map(GuestFiles::uuid)
         .findFirst();
   }
 

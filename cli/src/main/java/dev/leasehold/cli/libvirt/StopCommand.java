@@ -61,10 +61,16 @@ public final class StopCommand extends Subcommand {
           host.daemonOf(local.get().host()), kind, local.get().uuid(), Optional.empty(), flags);
     }
     if (itsHost.isPresent()) {
-      throw new Failure(
-          ExitCode.NO_INPUT,
-          "host %s has no local guest %s\nFor a guest on shared storage, leave the host out."
-              .formatted(Printable.line(itsHost.get()), Printable.line(guest)));
+      String recorded = host.requireRecord(guest).run().host();
+      if (!recorded.equalsIgnoreCase(itsHost.get())) {
+        throw new Failure(
+            ExitCode.NO_INPUT,
+            "guest %s is on host %s, not on %s\nTo stop it there, leave the host out."
+                .formatted(
+                    Printable.line(guest),
+                    Printable.line(recorded),
+                    Printable.line(itsHost.get())));
+      }
     }
     return host.askItsHost(guest, kind, flags);
   }

@@ -156,6 +156,7 @@ final class GuestController implements ProcessGate.Driver, StartCandidate {
             leftover,
             shared.host());
     this.orders = new OrderDriver(uuid, shared, ledger, new StageWorkers(restarter, gate));
+    // This runs under the lock of the scheduler's map, and so must wait for no other monitor.
     // A start of the daemon must not pass for the withdrawal of a wish.
     orders.publishDeparture();
     this.pausedUntil = ports.nanos();

@@ -42,7 +42,6 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
@@ -195,12 +194,8 @@ public final class GuestScheduler {
   }
 
   private GuestController controllerOf(UUID guest) {
-    if (controllers.get(guest) instanceof GuestController known) {
-      return known;
-    }
-    // A new controller asks the order book, whose monitor must not be awaited under the map's lock.
-    GuestController created = new GuestController(guest, GuestNote.NONE, shared);
-    return Objects.requireNonNullElse(controllers.putIfAbsent(guest, created), created);
+    return controllers.computeIfAbsent(
+        guest, _ -> new GuestController(guest, GuestNote.NONE, shared));
   }
 
   private GuestController askedController(UUID guest) {

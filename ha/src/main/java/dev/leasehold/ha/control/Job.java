@@ -37,7 +37,7 @@ final class Job {
 
   final List<RequestOutcome> outcomes = new ArrayList<>();
 
-  /** The guests whose overdue orders a person has cancelled. */
+  /** The guests whose shutdowns a person has cancelled. */
   final Set<UUID> withdrawn = new TreeSet<>();
 
   /** See {@link MovePlanner.Neighbours#connections}. */

@@ -22,6 +22,7 @@ import dev.leasehold.ha.worker.DryRun;
 import dev.leasehold.ha.worker.MovePlanner;
 import dev.leasehold.ha.worker.Work;
 import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
@@ -78,15 +79,15 @@ final class OrderBook {
   private final Runnable wake;
   private final BooleanSupplier isRetired;
 
+  /** The orders that have not ended, by their guests. It is read without the monitor. */
+  private volatile Map<UUID, List<Order>> open = Map.of();
+
   // This object's monitor guards the following fields.
   private final List<Job> jobs = new ArrayList<>();
   private final Map<Job, RunningDryRun> dryRuns = new HashMap<>();
 
   /** When the worker of each guest's order has last got further. */
   private final Map<UUID, Long> progressedAt = new HashMap<>();
-
-  /** The orders that have not ended, by their guests. Empty after a change. */
-  private Optional<Map<UUID, List<Order>>> open = Optional.empty();
 
   private List<Order> withTurn = List.of();
 
@@ -109,6 +110,7 @@ final class OrderBook {
       }
     }
     jobs.sort(Comparator.comparingLong(it -> it.takenAt));
+    listOpenOrders();
   }
 
   // ---- the desk's side ----
@@ -144,19 +146,28 @@ final class OrderBook {
   /** Cancels the jobs that have the request's subject as their id or as a guest. */
   synchronized void cancel(Request request) {
     UUID subject = request.subject();
-    boolean isFound = false;
+    RequestOutcome outcome = Code.NOTHING_TO_CANCEL.of(ports.hostName());
     for (Job job : jobs) {
       Optional<Order> order = job.openOrders().filter(it -> it.guest().equals(subject)).findAny();
-      if (order.filter(it -> it.isOverdue() && mayWithdraw(it)).isPresent()) {
+      boolean isNamed = order.isPresent() || job.request.id().equals(subject);
+      // A cold move that has pressed the power button can be withdrawn only once it is overdue.
+      if (order.filter(it -> mayWithdraw(it) && (it.isOverdue() || !it.isMove())).isPresent()) {
         job.withdrawn.add(subject);
-      } else if (order.filter(it -> !it.isOverdue()).isPresent()
-          || (job.request.id().equals(subject) && !job.isFinal)) {
-        job.isCancelled = true;
-      } else {
-        continue;
       }
-      isFound = true;
-      saveIfPossible(job);
+      if (isNamed && !job.isFinal) {
+        job.isCancelled = true;
+        if (outcome.code() != Code.MOVES_ANYWAY) {
+          outcome =
+              order
+                  .filter(Order::hasBegunColdMove)
+                  .map(it -> it.qemu().name())
+                  .map(name -> Code.MOVES_ANYWAY.of(name, ShellWord.of(name)))
+                  .orElse(Code.CANCELLING.of(ports.hostName()));
+        }
+      }
+      if (isNamed) {
+        saveIfPossible(job);
+      }
     }
     Job own = new Job(request, ports.nanos());
     jobs.add(own);
@@ -164,7 +175,7 @@ final class OrderBook {
       own.progress.put(Request.ALL_GUESTS, "waiting for the record of the guest");
       saveIfPossible(own);
     } else {
-      finish(own, (isFound ? Code.CANCELLING : Code.NOTHING_TO_CANCEL).of(ports.hostName()));
+      finish(own, outcome);
     }
     wake.run();
   }
@@ -183,7 +194,7 @@ final class OrderBook {
     return order.stage() == Stage.AWAITING_EXIT || order.stage() == Stage.WITHDRAWING;
   }
 
-  /** Whether the last cancellation of a guest's overdue order has come before the guest's exit. */
+  /** Whether the last cancellation of a guest's shutdown has come before the guest's exit. */
   private boolean hasWithdrawn(UUID guest) {
     return jobs.reversed().stream()
         .filter(job -> job.withdrawn.contains(guest))
@@ -224,25 +235,21 @@ final class OrderBook {
   // ---- the controllers' side ----
 
   /** Returns the guests that have an order which has not ended. */
-  synchronized Set<UUID> guests() {
-    return Set.copyOf(open().keySet());
+  Set<UUID> guests() {
+    return open.keySet();
   }
 
   /** Returns a guest's orders as they are served. A move that waits for its turn comes last. */
-  synchronized List<Order> ordersOf(UUID guest) {
-    return open().getOrDefault(guest, List.of());
+  List<Order> ordersOf(UUID guest) {
+    return open.getOrDefault(guest, List.of());
   }
 
-  private Map<UUID, List<Order>> open() {
-    if (open.isEmpty()) {
-      open =
-          Optional.of(
-              jobs.stream()
-                  .flatMap(Job::openOrders)
-                  .sorted(Comparator.comparingInt(OrderBook::precedence))
-                  .collect(Collectors.groupingBy(Order::guest, Collectors.toUnmodifiableList())));
-    }
-    return open.get();
+  private void listOpenOrders() {
+    open =
+        jobs.stream()
+            .flatMap(Job::openOrders)
+            .sorted(Comparator.comparingInt(OrderBook::precedence))
+            .collect(Collectors.groupingBy(Order::guest, Collectors.toUnmodifiableList()));
   }
 
   private static int precedence(Order order) {
@@ -305,7 +312,7 @@ final class OrderBook {
     if (job.request.kind() != Request.Kind.DRAIN) {
       job.isFinal = next.isAnswered();
     }
-    open = Optional.empty();
+    listOpenOrders();
   }
 
   private Job jobOf(Order order) {
@@ -338,8 +345,8 @@ final class OrderBook {
         drain(job, guests);
       }
     }
-    progressedAt.keySet().retainAll(open().keySet());
-    withTurn = open().isEmpty() ? List.of() : nextInTurn(guests.processes());
+    progressedAt.keySet().retainAll(open.keySet());
+    withTurn = open.isEmpty() ? List.of() : nextInTurn(guests.processes());
   }
 
   /**
@@ -514,7 +521,7 @@ final class OrderBook {
   }
 
   private void save(Job job) throws IOException {
-    open = Optional.empty();
+    listOpenOrders();
     job.changedAt = ports.nanos();
     ports.requesting().jobs().replace(Job.PREFIX + job.request.id(), job.encode());
   }

@@ -12,6 +12,7 @@ interface StartCandidate {
 
   UUID uuid();
 
+  /** Returns the last decision about the guest; empty before its first round. */
   Optional<Decision> decision();
 
   /** Whether Leasehold is starting the guest on this host. */
@@ -46,6 +47,7 @@ interface StartCandidate {
    */
   boolean startsAtBoot();
 
+  /** Returns the guest's process on this host. */
   Optional<GuestProcess> process();
 
   /** Returns the guest's position in {@code restart_first}; the lowest is started first. */

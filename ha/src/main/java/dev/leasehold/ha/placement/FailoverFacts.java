@@ -6,6 +6,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.Policy;
+import dev.leasehold.ha.record.Wish;
 import dev.leasehold.lease.Member;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -152,5 +153,18 @@ public record FailoverFacts(
     return guest.run().end() == GuestRecord.End.NONE
         && !guest.hasRestartAttempt()
         && isAlive.test(guest.run().member());
+  }
+
+  /** Names the live host that is starting a guest which does not run, or that was last asked to. */
+  public Optional<String> hostStarting(GuestRecord guest) {
+    return liveOffers().stream()
+        .filter(
+            it ->
+                guest
+                    .starter()
+                    .map(it.member()::equals)
+                    .orElse(guest.wish().equals(Optional.of(new Wish.Run(it.host())))))
+        .map(Offer::host)
+        .findFirst();
   }
 }

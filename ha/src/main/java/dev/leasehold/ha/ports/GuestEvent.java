@@ -37,6 +37,7 @@ public record GuestEvent(Kind kind, Map<String, Object> facts, String message) {
     return of(kind, lost.uuid(), lost.guest().name(), message).with("lost_with", lost.run().host());
   }
 
+  /** Returns this event with a further fact. */
   public GuestEvent with(String fact, Object value) {
     Map<String, Object> more = new TreeMap<>(facts);
     more.put(fact, value);

@@ -87,6 +87,7 @@ public record GuestNote(
       return new Ending(name, run, cause, Optional.empty(), Optional.empty());
     }
 
+    /** Returns this end with the cause that libvirt has named. */
     public Ending because(Cause known) {
       return new Ending(name, run, known, disks, at);
     }
@@ -128,6 +129,7 @@ public record GuestNote(
         && endingOf(record.run().id()).filter(it -> it.cause() != Cause.LEASES_LOST).isPresent();
   }
 
+  /** Whether a process is the {@link #copy}. */
   public boolean isCopy(int pid) {
     return copy.equals(Optional.of(pid));
   }
@@ -142,18 +144,22 @@ public record GuestNote(
     return new GuestNote(ending, next, restart, autostart, rescue, copy);
   }
 
+  /** Returns this note with another {@link #restart}. */
   public GuestNote withRestart(Optional<GuestRecord> next) {
     return new GuestNote(ending, outage, next, autostart, rescue, copy);
   }
 
+  /** Returns this note with another {@link #autostart}. */
   public GuestNote withAutostart(Optional<Autostart> next) {
     return new GuestNote(ending, outage, restart, next, rescue, copy);
   }
 
+  /** Returns this note with another {@link #rescue}. */
   public GuestNote withRescue(Optional<RunId> next) {
     return new GuestNote(ending, outage, restart, autostart, next, copy);
   }
 
+  /** Whether a process is the {@link #rescue}. */
   public boolean isRescue(RunId process) {
     return rescue.filter(process::matches).isPresent();
   }
@@ -163,6 +169,7 @@ public record GuestNote(
     return isRescue(process) ? withRescue(Optional.empty()) : this;
   }
 
+  /** Returns this note with another {@link #copy}. */
   public GuestNote withCopy(Optional<Integer> next) {
     return new GuestNote(ending, outage, restart, autostart, rescue, next);
   }

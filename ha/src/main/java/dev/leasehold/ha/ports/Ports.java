@@ -162,6 +162,7 @@ public record Ports(
     return settings.machine();
   }
 
+  /** Returns the name of this host. */
   public String hostName() {
     return settings.name();
   }
@@ -171,6 +172,7 @@ public record Ports(
     return guest.run().machine().equals(machine());
   }
 
+  /** Returns the ports for requests, which only the demo lacks. */
   public Requesting requesting() {
     return requests.orElseThrow();
   }
@@ -190,14 +192,17 @@ public record Ports(
     daemon.log(System.Logger.Level.ERROR, Reason.ofBug(where, bug));
   }
 
+  /** Logs a warning. */
   public void warn(String line) {
     daemon.log(System.Logger.Level.WARNING, line);
   }
 
+  /** Logs a line that an administrator sees by default. */
   public void info(String line) {
     daemon.log(System.Logger.Level.INFO, line);
   }
 
+  /** Logs a line that only a search for a fault needs. */
   public void debug(String line) {
     daemon.log(System.Logger.Level.DEBUG, line);
   }

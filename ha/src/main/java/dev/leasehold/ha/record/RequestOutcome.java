@@ -150,6 +150,10 @@ public record RequestOutcome(Code code, List<String> details, Optional<MoveCause
         Severity.FAILURE,
         "guest %s was told to shut down, and has not done so yet; wait for that, or first run:"
             + " leasehold stop --cancel %s"),
+    MOVES_ANYWAY(
+        Severity.FAILURE,
+        "guest %s was told to shut down for its move already, and is started again when it has done"
+            + " so. To keep it off instead: leasehold stop %s"),
     REPLACED(Severity.FAILURE, "the request for guest %s was replaced by a later stop"),
     NOT_STARTED(Severity.FAILURE, "guest %s was not started on %s: %s"),
     NOT_STOPPED(Severity.FAILURE, "guest %s was not stopped: %s"),

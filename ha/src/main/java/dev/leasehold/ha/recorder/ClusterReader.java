@@ -58,6 +58,7 @@ public final class ClusterReader {
 
   private record FirstOffer(Member member, Instant at) {}
 
+  /** Reads nothing yet. */
   public ClusterReader(Ports ports) {
     this.ports = ports;
     this.checkedAt = ports.nanos();

@@ -42,6 +42,7 @@ public final class DefinitionRecorder {
   private record Inputs(
       Optional<GuestRecord> record, Optional<StopRecorder.DefinitionVersion> definition) {}
 
+  /** Creates the recorder of a ledger's guest. */
   public DefinitionRecorder(Ports ports, GuestLedger ledger, ClusterReader cluster) {
     this.ports = ports;
     this.ledger = ledger;
@@ -55,10 +56,12 @@ public final class DefinitionRecorder {
     return isNews;
   }
 
+  /** Returns the name under which this host defines the guest; empty if it does not. */
   public Optional<String> definedName() {
     return definedAs;
   }
 
+  /** Whether this host has a persistent definition of the guest. */
   public boolean isDefined() {
     return definedAs.isPresent();
   }

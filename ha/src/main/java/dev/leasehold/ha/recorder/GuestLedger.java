@@ -59,6 +59,7 @@ public final class GuestLedger {
     this.unlocked = ports.tasks().newSignal();
   }
 
+  /** Returns the UUID of the guest. */
   public UUID uuid() {
     return uuid;
   }
@@ -228,6 +229,7 @@ public final class GuestLedger {
     return departure().filter(it -> it.run().matches(process));
   }
 
+  /** Returns what the guest's order needs in the record, whichever process that is about. */
   public synchronized Optional<Departure> departure() {
     return departure;
   }
@@ -246,6 +248,7 @@ public final class GuestLedger {
 
   // ---- the note ----
 
+  /** Returns what this host has noted about the guest. */
   public synchronized GuestNote note() {
     return note;
   }

@@ -23,6 +23,7 @@ public final class PackingSlots {
   /** When each packing that is under way has begun. Guarded by this object's monitor. */
   private final List<Long> begun = new ArrayList<>();
 
+  /** Creates the slots that all guests of a host share. */
   public PackingSlots(Ports ports) {
     this.ports = ports;
     this.freed = ports.tasks().newSignal();

@@ -123,6 +123,7 @@ public final class RunRecorder {
       boolean hasFailed,
       long at) {}
 
+  /** Creates the recorder of a ledger's guest. */
   public RunRecorder(Ports ports, GuestLedger ledger, ClusterReader cluster, PackingSlots slots) {
     this.ports = ports;
     this.ledger = ledger;
@@ -340,7 +341,7 @@ public final class RunRecorder {
     Optional<MembershipView> hosts = cluster.snapshot().map(ClusterSnapshot::hosts);
     return original.run().end() == End.NONE
         && hosts.isPresent()
-        && LeaseReader.read(original, hosts.get(), ports.cluster()).inUse();
+        && EvidenceReader.read(original, hosts.get(), ports.cluster()).inUse();
   }
 
   /** One update of the record. */
@@ -717,6 +718,7 @@ public final class RunRecorder {
     }
   }
 
+  /** Says why libvirt has halted a process; empty if it has not. */
   public Optional<Halt> haltOf(Guest guest) {
     return Optional.ofNullable(ports.processes().halts().get(guest));
   }

@@ -35,6 +35,7 @@ public final class SnapshotReturn {
   private int refusals;
   private String lastFailure = "";
 
+  /** Creates the instance for a ledger's guest. */
   public SnapshotReturn(Ports ports, GuestLedger ledger, StopRecorder stops) {
     this.ports = ports;
     this.ledger = ledger;

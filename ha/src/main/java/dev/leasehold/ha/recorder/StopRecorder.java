@@ -86,6 +86,7 @@ public final class StopRecorder {
   private record Compared(
       Inputs inputs, Optional<FirmwareFiles> firmware, List<FirmwareFiles.Copy> copies) {}
 
+  /** Creates the recorder of a ledger's guest. */
   public StopRecorder(
       Ports ports,
       GuestLedger ledger,
@@ -162,7 +163,7 @@ public final class StopRecorder {
         && record.run().end() != End.MIGRATED
         && ports.definitions().find(ledger.uuid(), record.guest().name()).isPresent()
         && hosts.isPresent()
-        && !LeaseReader.read(record, hosts.get(), ports.cluster()).inUse();
+        && !EvidenceReader.read(record, hosts.get(), ports.cluster()).inUse();
   }
 
   /**
@@ -410,7 +411,7 @@ public final class StopRecorder {
       return record;
     }
     MembershipView known = hosts.orElseThrow(() -> new IOException("the hosts have not been read"));
-    return LeaseReader.read(record, known, ports.cluster()).coversAll(record)
+    return EvidenceReader.read(record, known, ports.cluster()).coversAll(record)
         ? record.with(recorded.newestAt(writer.get().since()))
         : record;
   }

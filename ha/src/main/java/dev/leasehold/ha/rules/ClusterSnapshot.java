@@ -43,6 +43,7 @@ public record ClusterSnapshot(
     private final FailoverFacts facts;
     private Optional<FailoverForecast> made = Optional.empty();
 
+    /** Computes nothing yet. */
     public Forecast(FailoverFacts facts) {
       this.facts = facts;
     }

@@ -44,6 +44,7 @@ public record Decision(
     return new Decision(state, reason, details, time, action, downtime, step);
   }
 
+  /** Returns this decision for a guest that waits for a start. */
   public Decision during(Downtime time) {
     return new Decision(state, reason, details, failoverAt, action, Optional.of(time), step);
   }

@@ -120,6 +120,7 @@ public record LeaseEvidence(
     }
   }
 
+  /** Whether a host has written a holder note in this generation. */
   public static boolean isOf(Member host, HolderNote note) {
     return note.hostId() == host.hostId() && note.generation() == host.generation();
   }

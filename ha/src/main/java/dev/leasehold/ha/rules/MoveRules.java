@@ -44,7 +44,8 @@ record MoveRules(Course course) {
     }
     return course.orders().hasTurn()
         ? course.enter(course.withProcess(), Stage.PLANNING)
-        : new Step.Wait("");
+        : new Step.Wait(
+            course.order().is(Request.Kind.DRAIN) ? "" : "waiting for the move of another guest");
   }
 
   private Step afterPlan(StageResult result) {

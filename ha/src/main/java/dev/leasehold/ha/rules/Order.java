@@ -12,6 +12,7 @@ import dev.leasehold.ha.record.Wish;
 import dev.leasehold.libvirt.leases.Guest;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
 
@@ -92,6 +93,12 @@ public record Order(
     };
   }
 
+  /** Whether this is a cold move that may have told its guest to shut down. */
+  public boolean hasBegunColdMove() {
+    return attempt.filter(Attempt::isCold).isPresent()
+        && !Set.of(Stage.PREPARING, Stage.ANNOUNCING, Stage.REPLANNING).contains(stage);
+  }
+
   /** Whether both are the same order, in whichever stages. */
   public boolean isSame(Order other) {
     return request.id().equals(other.request.id()) && guest.equals(other.guest);
@@ -152,6 +159,7 @@ public record Order(
 
   // ---- changes ----
 
+  /** Returns this order in another stage, with the beginning of its wait by the boot-time clock. */
   public Order at(Stage next, long waitsSince) {
     return new Order(
         request, guest, next, waitsSince, process, attempt, failures, isOverdue, false);

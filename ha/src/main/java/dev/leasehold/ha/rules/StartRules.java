@@ -5,6 +5,7 @@ import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome.Code;
+import dev.leasehold.ondisk.ShellWord;
 import java.util.List;
 import java.util.Optional;
 
@@ -38,6 +39,9 @@ record StartRules(Course course, Action upkeep) {
     GuestView view = course.view();
     if (course.orders().isCalledOff()) {
       return course.end(course.calledOff());
+    }
+    if (starts() && course.process().filter(GuestView.LocalProcess::isPaused).isPresent()) {
+      return notStarted("it is paused there; see: leasehold why " + ShellWord.of(course.name()));
     }
     if (starts() && course.process().filter(it -> !it.isStarting()).isPresent()) {
       return course.end(Code.RUNS_ALREADY.of(course.name(), course.here()));

@@ -11,8 +11,8 @@ import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.Run;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.Home;
+import dev.leasehold.ha.recorder.EvidenceReader;
 import dev.leasehold.ha.recorder.GuestLedger;
-import dev.leasehold.ha.recorder.LeaseReader;
 import dev.leasehold.ha.rules.Action;
 import dev.leasehold.ha.rules.Examination;
 import dev.leasehold.ha.rules.LeaseEvidence;
@@ -62,7 +62,7 @@ record Examiner(Ports ports, GuestLedger ledger) {
         definedDisks(run)
             .filter(it -> Set.copyOf(it).equals(Set.copyOf(run.guest().disks())))
             .isEmpty();
-    LeaseEvidence leases = LeaseReader.read(run, hosts, ports.cluster());
+    LeaseEvidence leases = EvidenceReader.read(run, hosts, ports.cluster());
     return new Examination(
         at,
         ports.nanos(),
@@ -97,7 +97,7 @@ record Examiner(Ports ports, GuestLedger ledger) {
             store.policy(record.uuid().toString()),
             store.policy(record.run().machine()),
             store.policy(ports.machine()));
-    LeaseEvidence leases = LeaseReader.read(record, hosts, ports.cluster());
+    LeaseEvidence leases = EvidenceReader.read(record, hosts, ports.cluster());
     // A destination whose CPUs have never run leaves the leases untouched.
     boolean mayHaveMigrated =
         (record.run().end() == End.MIGRATED || !leases.coversAll(record))

@@ -38,6 +38,7 @@ public final class LeftoverRemoval {
   private boolean isInProgress;
   private long notBefore;
 
+  /** Creates the instance for a ledger's guest. */
   public LeftoverRemoval(Ports ports, GuestLedger ledger) {
     this.ports = ports;
     this.ledger = ledger;
@@ -54,6 +55,7 @@ public final class LeftoverRemoval {
     return named.isPresent() && !named.equals(handled);
   }
 
+  /** Whether a leftover is pending, and nothing holds its removal back. */
   public synchronized boolean isDue() {
     return isPending() && ports.nanos() - notBefore >= 0;
   }

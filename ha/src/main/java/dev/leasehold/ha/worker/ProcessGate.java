@@ -89,6 +89,7 @@ public final class ProcessGate {
     void expectArrival(Guest guest);
   }
 
+  /** Creates the gate of a ledger's guest. */
   public ProcessGate(
       Ports ports,
       Driver controller,
@@ -219,6 +220,7 @@ public final class ProcessGate {
     return noted(unreadableStatus(guest));
   }
 
+  /** Returns the refusal of a process whose status file cannot be read. */
   public static LeaseFailure unreadableStatus(Guest guest) {
     return LeaseFailure.unavailable(
         "libvirt's status file of guest %s cannot be read, so its images cannot be checked%s"

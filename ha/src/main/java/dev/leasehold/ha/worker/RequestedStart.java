@@ -14,7 +14,7 @@ import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome.Code;
 import dev.leasehold.ha.record.UnfitReason;
 import dev.leasehold.ha.record.Wish;
-import dev.leasehold.ha.recorder.LeaseReader;
+import dev.leasehold.ha.recorder.EvidenceReader;
 import dev.leasehold.ha.rules.ClusterSnapshot;
 import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.ha.rules.GuestView;
@@ -152,7 +152,7 @@ final class RequestedStart {
   private StageResult carryOut(RecordWithArchive kept, ClusterSnapshot snapshot)
       throws IOException {
     GuestRecord record = kept.record();
-    LeaseEvidence leases = LeaseReader.read(record, snapshot.hosts(), ports.cluster());
+    LeaseEvidence leases = EvidenceReader.read(record, snapshot.hosts(), ports.cluster());
     boolean failsOver = starts && canFailOver(record, leases, snapshot);
     Optional<String> obstacle = failsOver ? Optional.empty() : obstacleToDefinition(kept, snapshot);
     if (obstacle.isPresent()) {

@@ -20,8 +20,8 @@ import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.ha.record.Wish;
 import dev.leasehold.ha.recorder.ClusterReader;
+import dev.leasehold.ha.recorder.EvidenceReader;
 import dev.leasehold.ha.recorder.GuestLedger;
-import dev.leasehold.ha.recorder.LeaseReader;
 import dev.leasehold.ha.recorder.StopRecorder;
 import dev.leasehold.ha.rules.FirmwareRules;
 import dev.leasehold.ha.rules.LeaseEvidence;
@@ -54,6 +54,7 @@ public final class Restarter {
   /** For this long after a daemon has given up or ended, libvirt may still carry out its start. */
   private static final Duration LATE_START = Duration.ofMinutes(10);
 
+  /** How an event says that the autostart has started a guest. */
   public static final String AT_BOOT = "was started at boot";
 
   private final Ports ports;
@@ -148,7 +149,7 @@ public final class Restarter {
       return new StartResult.Destroyed();
     } catch (IOException e) {
       // The present versions are recorded, so that a later one is not attributed to this attempt.
-      LeaseEvidence after = LeaseReader.read(begun, hosts, ports.cluster());
+      LeaseEvidence after = EvidenceReader.read(begun, hosts, ports.cluster());
       // The failed restart may have defined the guest on this host. That definition is noted as a
       // leftover, so that it is removed if another host starts the guest.
       Leftovers leftovers =
@@ -432,7 +433,7 @@ public final class Restarter {
       leftOut = ports.starts().startAfterOutage(name, outage.images());
     } catch (IOException e) {
       noteOutage(begun, outage); // The guest may have got its leases, which ends the note.
-      LeaseEvidence after = LeaseReader.read(begun, hosts, ports.cluster());
+      LeaseEvidence after = EvidenceReader.read(begun, hosts, ports.cluster());
       if (after.coversAll(begun)) {
         noteOutage(begun.attempted(after.untouched(), List.of(), Optional.empty()), outage);
       }
@@ -501,6 +502,7 @@ public final class Restarter {
     }
   }
 
+  /** Returns an error for people: libvirt's own words if they are libvirt's. */
   public static String messageOf(IOException e) {
     return e instanceof LibvirtException refusal
         ? refusal.message()

@@ -203,11 +203,14 @@ public final class Work {
    */
   boolean await(String what, Duration limit, Condition condition) throws IOException {
     long since = ports.nanos();
+    String before = view().progress();
     while (true) {
       proceed(view().progress()); // A condition that holds at once is not shown as a wait.
+
       try {
         boolean holds = condition.holds();
         if (holds || isOver(since, limit)) {
+          proceed(before);
           return holds;
         }
       } catch (IOException e) {

@@ -262,6 +262,7 @@ final class Walls {
               "dev.leasehold.ha.record",
               "dev.leasehold.ha.recorder",
               "dev.leasehold.ha.worker",
+              "dev.leasehold.ha.control",
               "dev.leasehold.daemon..",
               "dev.leasehold.cli.demo..")
           .should()

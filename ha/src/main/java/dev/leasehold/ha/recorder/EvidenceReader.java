@@ -19,9 +19,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /** Reads the leases of a guest from the storage, and returns them as {@link LeaseEvidence}. */
-public final class LeaseReader {
+public final class EvidenceReader {
 
-  private LeaseReader() {}
+  private EvidenceReader() {}
 
   /** Reads the leases of a record. Blocks on storage. */
   public static LeaseEvidence read(GuestRecord record, MembershipView hosts, StoreWatch store)
