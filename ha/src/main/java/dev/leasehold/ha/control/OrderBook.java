@@ -294,9 +294,14 @@ final class OrderBook {
     Order next = step.next();
     Job job = jobOf(next);
     step.told().forEach(it -> add(job, it));
+    boolean wasColdMove =
+        ordersOf(next.guest()).stream().anyMatch(it -> it.isSame(next) && isInColdMove(it));
     replace(job, next);
     try {
       save(job);
+      if (wasColdMove && !isInColdMove(next)) {
+        ports.requesting().jobs().remove(Ports.Requesting.checkpointsOf(next.guest()));
+      }
     } catch (IOException e) {
       if (next.stage().mustBeSaved()) {
         add(job, Code.FAULT.of(ports.hostName(), Reason.of(e)));
@@ -304,6 +309,10 @@ final class OrderBook {
       }
     }
     wake.run();
+  }
+
+  private static boolean isInColdMove(Order order) {
+    return order.stage() != Stage.ENDED && order.attempt().filter(Attempt::isCold).isPresent();
   }
 
   private void replace(Job job, Order next) {

@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.Executor;
 
 /**
@@ -89,7 +90,16 @@ public record Ports(
    *
    * @param jobs records on this host that are gone after a boot, and that need no writable disk
    */
-  public record Requesting(Requests requests, Records jobs, GuestMoves moves) {}
+  public record Requesting(Requests requests, Records jobs, GuestMoves moves) {
+
+    /**
+     * Names the record in {@link #jobs} that has a guest's checkpoints during a cold move. They are
+     * large, and so are kept beside the job, which is saved at each stage.
+     */
+    public static String checkpointsOf(UUID guest) {
+      return "checkpoints-" + guest;
+    }
+  }
 
   /** The port to the rest of the daemon. Only {@link #claim} may block. Thread-safe. */
   public interface DaemonPort {

@@ -6,6 +6,7 @@ import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.ha.ports.GuestMoves;
 import dev.leasehold.ha.ports.GuestProcess;
+import dev.leasehold.ha.ports.Ports;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
@@ -155,9 +156,8 @@ record MoveCompletion(Errand errand) {
                     && errand.work().offerOf(host).isPresent());
   }
 
-  /** The checkpoints are large, and so are kept beside the job, which is saved at each stage. */
   private String checkpointsFile() {
-    return "checkpoints-" + errand.uuid();
+    return Ports.Requesting.checkpointsOf(errand.uuid());
   }
 
   private Records saved() {
@@ -181,7 +181,6 @@ record MoveCompletion(Errand errand) {
     String host = errand.ledger().read().map(it -> it.run().host()).orElse(attempt().host());
     sendCheckpoints(host).ifPresent(it -> errand.work().tell(Code.CHECKPOINTS_LOST.of(name, it)));
     removeDefinition();
-    saved().remove(checkpointsFile());
     Attempt.Cold cold = (Attempt.Cold) attempt().way();
     return Errand.answer(Code.MOVED_COLD.of(name, host, cold.loss()).because(cold.cause()));
   }
