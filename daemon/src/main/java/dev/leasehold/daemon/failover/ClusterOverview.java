@@ -327,6 +327,7 @@ public final class ClusterOverview {
   private static boolean mayNotRun(Decision decision) {
     return decision.reason() == GuestReason.RUNS_UNRECORDED
         || decision.reason() == GuestReason.STARTING
+        || decision.state() == GuestState.MIGRATING
         || decision.state() == GuestState.MOVING_COLD;
   }
 

@@ -216,7 +216,8 @@ public record GuestMachine(GuestView view) {
         && view.host().mayStart()
         && view.hosts().isPresent()
         && byRecord.action() == Action.NONE
-        && Set.of(RUNNING, PAUSED, STOPPED, DELETED).contains(byRecord.state())
+        && Set.of(RUNNING, PAUSED, STOPPING, MIGRATING, MOVING_COLD, STOPPED, DELETED)
+            .contains(byRecord.state())
         && view.record().filter(it -> it.hasLeft(view.host().settings().machine())).isPresent();
   }
 

@@ -81,9 +81,24 @@ final class ClusterSummary {
     }
     // The guests of a host that was not seen to renew lately are still listed as running.
     boolean isUnconfirmed = allRun() && cover().equals(COVER_UNKNOWN) && !mayLackGuests();
-    return isUnconfirmed
-        ? "Still checking whether all guests run, and could fail over"
-        : Printable.line(guests() + cover());
+    return Printable.line(isUnconfirmed ? unconfirmed() : guests() + cover());
+  }
+
+  /** A guest stands still during a part of its move, and no record shows when that begins. */
+  private String unconfirmed() {
+    List<Guest> moving =
+        started.stream()
+            .filter(
+                it -> it.state() == Guest.State.MIGRATING || it.state() == Guest.State.MOVING_COLD)
+            .toList();
+    if (moving.isEmpty()) {
+      return "Still checking whether all guests run, and could fail over";
+    }
+    String subject =
+        moving.size() == 1
+            ? "Guest " + moving.getFirst().name() + " is"
+            : moving.size() + " guests are";
+    return subject + " being moved, and no guest is known to be down";
   }
 
   private static boolean runs(Guest guest) {

@@ -94,6 +94,9 @@ class HeadlineTest {
     assertThat(unchecked.line())
         .isEqualTo("Still checking whether all guests run, and could fail over");
     assertThat(unchecked.level()).isNotEqualTo(Level.OK);
+    Report moving = cluster(State.MIGRATING, Ha.ON).build();
+    assertThat(Headline.of(USAGE, List.of(), Optional.of(moving)).line())
+        .isEqualTo("Guest web is being moved, and no guest is known to be down");
     assertThat(headline(State.UNKNOWN, Ha.ON).line()).contains("(1 unknown), and it is not known");
   }
 
