@@ -493,8 +493,6 @@ final class Vm {
   void isToldToEnd(Qemu qemu) {
     if (world.commands().isOpen(Request.Kind.STOP, this, qemu.host())) {
       wishedToStop = Optional.of(qemu);
-    } else {
-      leaves(qemu.host());
     }
     wishes.isToldToEnd(qemu);
   }
@@ -699,6 +697,7 @@ final class Vm {
     if (last.filter(it -> it.isOf(next) && it.runs()).isPresent()) {
       if (next.destination().isPresent()) {
         handedOver = last;
+        leaves(last.orElseThrow().host());
       }
       if (next.isToStop()) {
         wishedToStop = last;

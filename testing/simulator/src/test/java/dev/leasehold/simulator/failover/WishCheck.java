@@ -54,7 +54,7 @@ final class WishCheck {
 
   /** A daemon has libvirt start the guest on request. */
   void isBeingStarted() {
-    if (guest.stored().isPresent()) {
+    if (guest.stored().isPresent() && guest.running().isEmpty()) {
       wish = Optional.of(Kind.START);
       told = Optional.empty();
       dropIfContested();
