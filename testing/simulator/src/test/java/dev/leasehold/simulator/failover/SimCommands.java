@@ -34,6 +34,9 @@ final class SimCommands {
     Optional<Request> request =
         addressee.map(
             it -> new Request(new UUID(2, made.size()), it, kind, subject, target, flags));
+    if (kind == Request.Kind.STOP) {
+      world.guest(subject).isAskedToStop(host);
+    }
     request.ifPresent(made::add);
     request.ifPresent(it -> world.guests().forEach(guest -> guest.wishes().isAsked(it)));
     request.ifPresent(this::submit);

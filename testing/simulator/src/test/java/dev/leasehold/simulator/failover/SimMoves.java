@@ -8,6 +8,7 @@ import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.Request;
 import dev.leasehold.libvirt.client.DomainState;
 import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.client.Libvirt;
@@ -326,7 +327,10 @@ final class SimMoves implements GuestMoves {
     reach(Step.SHUTDOWN, guest);
     Qemu qemu = process(guest);
     if (meant.equals(Optional.of(qemu))) {
-      qemu.guest().isToldToEnd(qemu);
+      if (world.commands().isOpen(Request.Kind.STOP, qemu.guest(), host)) {
+        qemu.guest().isAskedToStop(host);
+      }
+      qemu.guest().wishes().isToldToEnd(qemu);
     }
     return qemu;
   }

@@ -9,7 +9,6 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Home;
-import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.rules.GuestReason;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
@@ -489,12 +488,9 @@ final class Vm {
     leftovers.remove(qemu.host());
   }
 
-  /** A daemon has libvirt shut a process down, or destroy it. */
-  void isToldToEnd(Qemu qemu) {
-    if (world.commands().isOpen(Request.Kind.STOP, this, qemu.host())) {
-      wishedToStop = Optional.of(qemu);
-    }
-    wishes.isToldToEnd(qemu);
+  /** A person asks a host to stop the guest. Any end of its process there may then be that stop. */
+  void isAskedToStop(FailoverHost host) {
+    running().filter(it -> it.host().equals(host)).ifPresent(it -> wishedToStop = Optional.of(it));
   }
 
   /** A migration begins or ends. It changes nothing in what is expected of the guest. */
