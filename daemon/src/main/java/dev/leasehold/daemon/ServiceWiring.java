@@ -28,7 +28,7 @@ import java.util.Optional;
  * Creates the services that a daemon's settings ask for, and starts them in order. In the daemon,
  * only this class asks for the {@link Mode} of the host.
  */
-record ServiceWiring(DaemonContext context, OpenServices.Restarter starter, DaemonView view) {
+record ServiceWiring(DaemonContext context, OpenServices.Starter starter, DaemonView view) {
 
   void start(Settings settings) throws IOException {
     if (settings.leases().isEmpty()) {

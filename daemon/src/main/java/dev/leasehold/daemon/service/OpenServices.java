@@ -23,7 +23,7 @@ public final class OpenServices implements AutoCloseable {
 
   /** Starts one service after the other, and adds each to the open services. */
   @FunctionalInterface
-  public interface Restarter {
+  public interface Starter {
     /**
      * Starts a service. While holders or the watchdog need renewals, a service that fails is
      * reported and tried again, and does not keep the daemon from starting.
@@ -35,7 +35,7 @@ public final class OpenServices implements AutoCloseable {
   }
 
   /** Returns the starter for a daemon whose engine runs. */
-  public Restarter starter(DaemonContext context, ProblemRegistry problems) {
+  public Starter starter(DaemonContext context, ProblemRegistry problems) {
     // The holders are not known while the storage hangs.
     boolean mustRenew =
         context.watchdog().armed() > 0
