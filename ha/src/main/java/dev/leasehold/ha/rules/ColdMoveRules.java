@@ -25,7 +25,8 @@ record ColdMoveRules(Course course) {
       case PREPARING -> course.work(result -> afterCheck(result, Stage.ANNOUNCING));
       case ANNOUNCING -> announce();
       case REPLANNING -> course.work(result -> afterCheck(result, Stage.SHUTTING_DOWN));
-      case SHUTTING_DOWN -> shutDown();
+      case SHUTTING_DOWN ->
+          course.shutDown(error -> stay(MoveCause.Code.SHUTDOWN_REFUSED.of(error)));
       case AWAITING_EXIT -> awaitExit();
       case WITHDRAWING -> course.withdraw();
       case AWAITING_START -> awaitStart();
@@ -68,7 +69,10 @@ record ColdMoveRules(Course course) {
         : course.waitFor("the record of " + course.name());
   }
 
-  /** A guest that has ended before it was asked to is moved only if its record says so already. */
+  /**
+   * Handles a guest that has exited before it was asked to shut down. The move continues only if
+   * the record already has the wish to move, because the other hosts act on that wish.
+   */
   private Step afterEarlyExit() {
     return course.order().departure().isPresent() && course.isAnnounced()
         ? course.enter(Stage.AWAITING_START)
@@ -85,22 +89,6 @@ record ColdMoveRules(Course course) {
         Code.STAYS
             .of(course.name())
             .because(new MovePlan.Stay(Optional.of(cause), obstacle, false).cause()));
-  }
-
-  private Step shutDown() {
-    if (course.process().isEmpty() || course.orders().isReplaced()) {
-      return course.enter(Stage.AWAITING_EXIT);
-    }
-    // The guest may still stop if libvirt has not answered, or if the previous daemon has asked
-    // too.
-    return course.work(
-        /* isCalledOff= */ false,
-        result ->
-            result instanceof StageResult.Failed failed
-                    && failed.isRefusal()
-                    && !course.order().isResumed()
-                ? stay(MoveCause.Code.SHUTDOWN_REFUSED.of(failed.error()))
-                : course.enter(Stage.AWAITING_EXIT));
   }
 
   /**

@@ -128,6 +128,28 @@ record Course(GuestView view, OrderView orders) {
   }
 
   /**
+   * Has a worker ask libvirt to stop the guest, and then waits for the exit of its process.
+   *
+   * @param onRefusal gives the step for libvirt's error text, if the guest certainly keeps running
+   */
+  Step shutDown(Function<String, Step> onRefusal) {
+    // A later stop does not wait for a call that hangs, because it may be the destroy that ends it.
+    if (process().isEmpty() || orders.isReplaced()) {
+      return enter(Stage.AWAITING_EXIT);
+    }
+    // The guest may still stop if libvirt has not answered, or if the previous daemon has asked
+    // too.
+    return work(
+        /* isCalledOff= */ false,
+        result ->
+            result instanceof StageResult.Failed failed
+                    && failed.isRefusal()
+                    && !order().isResumed()
+                ? onRefusal.apply(failed.error())
+                : enter(Stage.AWAITING_EXIT));
+  }
+
+  /**
    * Ends a cancelled shutdown once the record has lost its wish. Until then the other hosts would
    * still act on that wish if this host died.
    */

@@ -30,7 +30,8 @@ record StopRules(Course course) {
       case QUEUED -> begin();
       case CANCELLING_FAILOVER -> course.work(course::endWith);
       case ANNOUNCING -> announce();
-      case SHUTTING_DOWN -> shutDown();
+      case SHUTTING_DOWN ->
+          course.shutDown(error -> course.end(Code.NOT_STOPPED.of(course.name(), error)));
       case AWAITING_EXIT -> awaitExit();
       case WITHDRAWING -> course.withdraw();
       case AWAITING_RECORD -> awaitRecord();
@@ -95,23 +96,6 @@ record StopRules(Course course) {
     return course.ownRecord().isEmpty() || course.isAnnounced() || isForced()
         ? course.enter(Stage.SHUTTING_DOWN)
         : course.enter(course.order(), Stage.SHUTTING_DOWN, Code.STOP_UNRECORDED.of(course.name()));
-  }
-
-  private Step shutDown() {
-    // A later stop does not wait for a call that hangs, because it may be the destroy that ends it.
-    if (course.process().isEmpty() || course.orders().isReplaced()) {
-      return course.enter(Stage.AWAITING_EXIT);
-    }
-    // The guest may still stop if libvirt has not answered, or if the previous daemon has asked
-    // too.
-    return course.work(
-        /* isCalledOff= */ false,
-        result ->
-            result instanceof StageResult.Failed failed
-                    && failed.isRefusal()
-                    && !course.order().isResumed()
-                ? course.end(Code.NOT_STOPPED.of(course.name(), failed.error()))
-                : course.enter(Stage.AWAITING_EXIT));
   }
 
   private Step awaitExit() {
