@@ -228,7 +228,8 @@ final class Requester {
   private String hostInCharge(UUID guest, Request.Kind kind) throws IOException {
     Optional<GuestRecord> record = store.record(guest);
     Optional<GuestFiles> process = filesCalled(guest.toString());
-    // The destination of a migration has a process too, but only the source can end the move.
+    // A stop goes to this host if the guest has a process here, unless that process is still
+    // arriving by migration: only the source can cancel a migration.
     boolean isOwn =
         process
             .filter(

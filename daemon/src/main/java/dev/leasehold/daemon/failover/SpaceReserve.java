@@ -26,7 +26,9 @@ final class SpaceReserve {
   /** Acquires the claim lease of a guest, and creates its file if that is missing. */
   @FunctionalInterface
   interface Claims {
-    /** Returns the claim; empty if another holder has it. */
+    /**
+     * Returns the guest's claim lease, which the caller must close; empty if it is already held.
+     */
     Optional<Ports.Claim> acquire(GuestRecord guest) throws IOException;
   }
 

@@ -307,7 +307,10 @@ final class Metrics implements LeaseListener {
         .getOrDefault(host.stateText(), host.stateText());
   }
 
-  /** A guest that is being stopped or moved counts as running, so that a drain makes no dip. */
+  /**
+   * Returns the metric label of a state. A guest that is being stopped or moved counts as running,
+   * so that the number of running guests does not drop while a host is drained.
+   */
   private static String stateLabel(Report.Guest.State state) {
     return state.runs() ? "running" : state.name().toLowerCase(Locale.ROOT);
   }

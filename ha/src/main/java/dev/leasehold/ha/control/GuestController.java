@@ -157,7 +157,8 @@ final class GuestController implements ProcessGate.Driver, StartCandidate {
             shared.host());
     this.orders = new OrderDriver(uuid, shared, ledger, new StageWorkers(restarter, gate));
     // This runs under the lock of the scheduler's map, and so must wait for no other monitor.
-    // A start of the daemon must not pass for the withdrawal of a wish.
+    // The wish of a resumed order is handed to the ledger at once. Otherwise the first record that
+    // a restarted daemon writes would lack the wish, as if it had been cancelled.
     orders.publishDeparture();
     this.pausedUntil = ports.nanos();
     this.comparisons = new ComparisonSchedule(pausedUntil);
@@ -716,7 +717,7 @@ final class GuestController implements ProcessGate.Driver, StartCandidate {
             });
   }
 
-  /** Takes the result of the upkeep that has begun by a view. */
+  /** Applies the result of an upkeep worker. The view is the one for which it was started. */
   private void take(Upkeep.Result result, GuestView view, boolean isNews) {
     boolean wasRestart = inProgress == Action.RESTART || inProgress == Action.START_AFTER_OUTAGE;
     inProgress = Action.NONE;

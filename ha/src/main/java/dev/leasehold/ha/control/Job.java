@@ -44,7 +44,7 @@ final class Job {
   final Map<String, Boolean> connections =
       new ConcurrentSkipListMap<>(String.CASE_INSENSITIVE_ORDER);
 
-  /** What each guest's order is doing or waiting for. */
+  /** The progress text for the command that waits, by the UUID of each guest of the request. */
   final Map<UUID, String> progress = new HashMap<>();
 
   /** When this host has taken the request, by the boot-time clock. */

@@ -289,7 +289,10 @@ final class OrderBook {
     }
   }
 
-  /** Replaces an order. It ends instead if the next daemon would not know that it has acted. */
+  /**
+   * Moves an order to its next stage, and saves that. If saving fails, an order that is about to
+   * act is ended instead, because a restarted daemon would not know that it has acted.
+   */
   synchronized void enter(Step.Enter step) {
     Order next = step.next();
     Job job = jobOf(next);

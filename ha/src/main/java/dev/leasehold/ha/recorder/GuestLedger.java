@@ -229,7 +229,10 @@ public final class GuestLedger {
     return departure().filter(it -> it.run().matches(process));
   }
 
-  /** Returns what the guest's order needs in the record, whichever process that is about. */
+  /**
+   * Returns what a stop or move in progress wants written into the guest's record. The process that
+   * it names may no longer be the guest's present one.
+   */
   public synchronized Optional<Departure> departure() {
     return departure;
   }
@@ -248,7 +251,7 @@ public final class GuestLedger {
 
   // ---- the note ----
 
-  /** Returns what this host has noted about the guest. */
+  /** Returns the facts about the guest that this host keeps locally, outside the shared record. */
   public synchronized GuestNote note() {
     return note;
   }

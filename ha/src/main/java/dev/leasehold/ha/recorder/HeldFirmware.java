@@ -88,7 +88,10 @@ public final class HeldFirmware {
     }
   }
 
-  /** Whether the held process may be an {@code UnrecordedArrival} that has yet to be recorded. */
+  /**
+   * Whether the process whose firmware files are held has come by a migration that the record does
+   * not show yet. The record then still names the run on the source, and will need these files.
+   */
   private boolean mayBeReplacedByArrival(GuestRecord record) {
     return record.run().end() != GuestRecord.End.ON_PURPOSE
         && held.flatMap(Held::predecessor).filter(record::isSameRun).isPresent();

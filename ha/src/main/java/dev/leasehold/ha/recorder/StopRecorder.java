@@ -320,7 +320,8 @@ public final class StopRecorder {
     if (end == End.NONE) {
       return record;
     }
-    // A destroy by a person wins against a cold move. Any other end is the one that it waits for.
+    // If a person destroys a guest during a cold move, the guest stays off. Any other exit counts
+    // as the shutdown that the move has asked for, so another host starts the guest.
     boolean isColdMove =
         wish.orElse(null) instanceof Wish.MoveCold
             && record.destination().isPresent()

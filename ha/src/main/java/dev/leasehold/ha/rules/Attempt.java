@@ -57,7 +57,10 @@ public record Attempt(String host, Way way, Before before, Fate fate) {
   public enum Fate {
     UNDER_WAY,
     ARRIVED,
-    /** The guest has died on the destination or has not started there, so no further guest goes. */
+    /**
+     * The guest has died on the destination or has not started there. A drain then sends no further
+     * guests.
+     */
     LOST
   }
 

@@ -228,7 +228,10 @@ record MigrationRules(Course course) {
         : lost(Code.ARRIVAL_UNCONFIRMED);
   }
 
-  /** Whatever has happened on the destination must not happen to the next guest. */
+  /**
+   * Ends a migration whose guest is not known to run on the destination. The attempt counts as
+   * lost, so that a drain does not expose further guests to the same fault.
+   */
   private Step lost(Code outcome) {
     return course.enter(
         course.order().with(Attempt.Fate.LOST),

@@ -198,7 +198,10 @@ public record Order(
 
   // ---- for the next daemon ----
 
-  /** Returns what the next daemon needs beside the request. It tries all hosts again. */
+  /**
+   * Returns the fields that a restarted daemon needs, beside the request, to resume this order. The
+   * destinations that have failed are not among them, so that daemon may try them again.
+   */
   public Fields fields() {
     Fields fields = new Fields().put("guest", guest).put("stage", stage).put("overdue", isOverdue);
     process.ifPresent(it -> it.id().putInto(fields.put("name", it.name())));

@@ -42,7 +42,7 @@ public record OrderView(
     return order.is(Request.Kind.STOP) || isReplaced();
   }
 
-  /** Whether a person has asked for a stop since the order that is being served. */
+  /** Whether a stop is queued behind the current order. Such a stop replaces that order. */
   boolean isReplaced() {
     return later.stream().anyMatch(it -> it.is(Request.Kind.STOP));
   }

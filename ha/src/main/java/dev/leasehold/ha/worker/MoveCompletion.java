@@ -175,7 +175,11 @@ record MoveCompletion(Errand errand) {
     }
   }
 
-  /** The new host has taken the definition, its autostart and the snapshots from the record. */
+  /**
+   * Cleans up on the source after a cold move: sends the checkpoints, and removes the local
+   * definition. Nothing else is sent, because the new host has restored the definition, the
+   * autostart flag and the snapshots from the guest's record.
+   */
   StageResult afterColdMove() throws IOException {
     String name = errand.name();
     String host = errand.ledger().read().map(it -> it.run().host()).orElse(attempt().host());
