@@ -74,6 +74,13 @@ public final class StoreWatch {
   }
 
   /**
+   * Whether this host keeps its leases through an outage, in which no heartbeat proves anything.
+   */
+  public boolean isInOutage() {
+    return manager.lockspaces().find(LOCKSPACE).filter(LockspaceView::survivesOutage).isPresent();
+  }
+
+  /**
    * Extends a time limit by what a series of reads or writes takes on the store now. Storage that
    * does not answer at all extends nothing. Does not block.
    */

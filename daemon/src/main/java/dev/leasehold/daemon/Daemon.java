@@ -12,7 +12,6 @@ import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.events.EventLog;
-import dev.leasehold.daemon.events.IncidentTracker;
 import dev.leasehold.daemon.events.ProblemRegistry;
 import dev.leasehold.daemon.files.JournalFile;
 import dev.leasehold.daemon.guard.GuardClient;
@@ -58,7 +57,6 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -323,18 +321,16 @@ final class Daemon {
 
   /** Polls for problems. This needs a platform thread, because some services read local files. */
   private void track(DaemonContext context, ProblemRegistry registry) {
-    IncidentTracker incidents = context.events().incidents();
+
     while (!ended.isDone()) {
       try {
         Report raw = report(context, registry);
-        List<Problem> found = survey.join().problems(raw);
-        context.problems().update(found, it -> mayPersist(it, raw, context));
-        incidents.update(raw.with(raw.guests(), context.problems().shown(found)));
+        context.events().poll(raw, survey.join().problems(raw), it -> mayPersist(it, raw, context));
       } catch (RuntimeException | Error e) {
         taskFailed("problems", e);
         Problem blind = ProblemKind.SERVICE_UNAVAILABLE.problem().because("internal error: " + e);
         context.problems().begin(blind.with(Problem.Field.SERVICE, "alarms"));
-        incidents.update();
+        context.events().incidents().update();
       }
       context.tasks().sleep(context.untilNextTick(PROBLEMS_INTERVAL));
     }

@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.cluster.fault.Remedy;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
@@ -35,24 +36,31 @@ public final class ProblemText {
 
   private static final String CHECK_STORAGE = "check the storage now";
 
+  private static final String CHECK = "leasehold check";
+  private static final String LOG = "journalctl -u leasehold";
+
   private ProblemText() {}
 
   /**
    * The two parts of a problem's sentence, and the punctuation between them.
    *
-   * @param remedy empty if the cause in the message says what to do
+   * @param remedy {@link Remedy#NONE} if the cause in the message says what to do
    */
-  private record Words(String message, String separator, String remedy) {
-    Words(String message, String remedy) {
+  private record Words(String message, String separator, Remedy remedy) {
+    Words(String message, Remedy remedy) {
       this(message, "; ", remedy);
     }
 
+    Words(String message, String advice) {
+      this(message, Remedy.of(advice));
+    }
+
     Words(String message) {
-      this(message, "");
+      this(message, Remedy.NONE);
     }
 
     String sentence() {
-      return remedy.isEmpty() ? message : message + separator + remedy;
+      return remedy.equals(Remedy.NONE) ? message : message + separator + remedy.text();
     }
   }
 
@@ -120,24 +128,20 @@ public final class ProblemText {
   }
 
   /**
-   * Says what to do, and is never empty. Where the advice is part of the cause, this names the
+   * Says what to do, and on which host. Where the advice is part of the cause, the remedy is the
    * command that tells more, which {@link #sentence} leaves out.
    */
-  public static String remedy(Problem problem) {
-    String remedy = words(problem).remedy();
-    if (!remedy.isEmpty()) {
-      return remedy;
+  public static Remedy remedy(Problem problem) {
+    Remedy remedy = words(problem).remedy();
+    if (remedy.equals(Remedy.NONE)) {
+      Remedy details = Remedy.of("for details, run");
+      String guest = problem.get(Field.GUEST);
+      remedy =
+          problem.kind().isDowntime() && !guest.isEmpty()
+              ? details.run("leasehold why", guest)
+              : details.run(CHECK).run(LOG);
     }
-    String guest = problem.get(Field.GUEST);
-    if (problem.kind().isDowntime()) {
-      return "for details, run: " + why(guest);
-    }
-    return "for details, run \"leasehold check\", and read the log: journalctl -u leasehold";
-  }
-
-  /** Returns the command that explains the state of a guest. */
-  public static String why(String guest) {
-    return "leasehold why " + (guest.isEmpty() ? "GUEST" : ShellWord.of(guest));
+    return problem.reporter().isPresent() ? remedy.on(problem.reporter().get()) : remedy;
   }
 
   /**
@@ -159,15 +163,6 @@ public final class ProblemText {
     }
     boolean areSeveral = first.kind() == ProblemKind.GUEST_HALTED && alike.size() > 1;
     return oneLine((areSeveral ? alike.size() + " guests are halted; " : "") + message(first));
-  }
-
-  /** Says in one line what to do, and on which host; empty if the problem needs no attention. */
-  public static Optional<String> action(Problem problem) {
-    String remedy = remedy(problem);
-    boolean namesHost =
-        problem.reporter().filter(host -> remedy.contains(" on " + host)).isPresent();
-    return Optional.of(oneLine(namesHost ? remedy : reportedBy(problem) + remedy))
-        .filter(_ -> problem.needsAttention());
   }
 
   /** Names the host that "this host" means in the words of a problem that another host found. */
@@ -202,14 +197,16 @@ public final class ProblemText {
               "STORAGE SPLIT: host %s has renewed its lease in %s, but this host does not see that: the two write to different replicas. Guests keep running, but none is started and no host is fenced"
                   .formatted(host, store),
               ". ",
-              "Do not resynchronize the storage or fence that host yet, because either discards the"
-                  + " writes of one host; follow storage_split in troubleshooting.md");
+              Remedy.of(
+                  "Do not resynchronize the storage or fence that host yet, because either discards"
+                      + " the writes of one host; follow storage_split in troubleshooting.md"));
       case RESET_COMING ->
           new Words(
               "THIS HOST IS RESET at %s at the latest, and nothing can stop that"
                   .formatted(time(problem, Field.UNTIL)),
               ": ",
-              "move its guests to other hosts: leasehold drain, or virsh migrate");
+              Remedy.of("move its guests to other hosts, with virsh migrate or with")
+                  .run("leasehold drain"));
       case LEASE_LOST -> new Words(lost(problem) + cause + where(problem), CHECK_STORAGE);
       case LEASE_AT_RISK, RENEWAL_FAILED ->
           new Words("AT RISK: " + cause + where(problem), CHECK_STORAGE);
@@ -231,7 +228,7 @@ public final class ProblemText {
           new Words(
               "NO WATCHDOG resets this host if its storage fails and a guest hangs, which may then"
                   + " write over another host's data",
-              "load a driver: modprobe softdog");
+              Remedy.of("load a driver").run("modprobe softdog"));
       case GUEST_WITHOUT_LEASES -> withoutLeases(List.of(problem));
       case DISK_WITHOUT_LEASE ->
           new Words(
@@ -243,7 +240,7 @@ public final class ProblemText {
           new Words(
               "libvirt on host %s starts guests without leases, even guests that run on other hosts"
                   .formatted(host),
-              "start no guest there, and fix what \"leasehold check\" finds there");
+              Remedy.of("start no guest there, and fix what this command finds there").run(CHECK));
       case HOST_IGNORES_LEASE ->
           new Words(
               "guest %s has a network disk, and host %s could start it a second time, because it takes no leases for such disks"
@@ -254,8 +251,11 @@ public final class ProblemText {
               "SPLIT BRAIN: guest %s runs on this host, but %s. Both may be writing to the disk"
                   .formatted(guest, cause),
               ": ",
-              "end one of them now, which discards its memory, and then check the disk. To end this one, run on its host: virsh suspend %s; %s"
-                  .formatted(ShellWord.of(guest), OldCopy.command(guest)));
+              Remedy.of(
+                      "end one of them now, which discards its memory, and then check the disk. To"
+                          + " end this one, run on its host")
+                  .run("virsh suspend", guest)
+                  .run(OldCopy.command(guest)));
       case GUEST_LACKS_LEASE ->
           new Words(
               "guest %s lacks a lease: %s".formatted(guest, cause),
@@ -304,7 +304,7 @@ public final class ProblemText {
                       + ", also when another host has the lease: there is no watchdog that resets"
                       + " this host in time",
                   ". ",
-                  "Power it off before its guests are started elsewhere");
+                  Remedy.of("Power it off before its guests are started elsewhere"));
       case GUEST_DOWN ->
           new Words("guest %s, %s, is DOWN: %s".formatted(guest, describeLoss(problem), cause));
       case GUEST_NOT_SHUT_DOWN ->
@@ -319,7 +319,10 @@ public final class ProblemText {
           new Words(
               "guest %s gets I/O errors, because the owner or the mode of its image %s has changed"
                   .formatted(guest, file),
-              "run this, on the file server if that squashes root: " + problem.get(Field.REMEDY));
+              new Remedy(
+                  "run this, on the file server if that squashes root",
+                  Optional.empty(),
+                  Optional.ofNullable(problem.fields().get(Field.REMEDY))));
       case IMAGE_REMOVED ->
           new Words(
               "the image %s of guest %s was removed, renamed or replaced, so the guest's data may be lost when it stops"
@@ -330,24 +333,22 @@ public final class ProblemText {
               "%s of host %s has no carrier, so guests there cannot reach that network"
                   .formatted(cause, host),
               "check its cable and its switch port");
-      case FAILOVER_COMING -> failoverComing(problem);
-      case FENCING_NEEDED, GUESTS_DOWN -> new Words("host " + host + " " + cause);
-      case NO_FAILOVER ->
-          new Words("host " + host + " " + cause, "\"leasehold why GUEST\" says what to do");
+      case GUESTS_DOWN -> new Words("host " + host + " " + cause);
       case HOST_DRAINED ->
           new Words(
               cause.isEmpty()
                   ? "host %s is drained, and takes no guests".formatted(host)
                   : "host %s takes no new guests, but %s".formatted(host, cause),
-              "after its maintenance, run there: leasehold drain --end");
+              Remedy.of("after its maintenance, run there").run("leasehold drain --end"));
       case HOST_OFFLINE ->
           new Words(
-              "host %s has been down since %s"
+              "host %s is offline, and was last seen at %s"
                   .formatted(
                       host,
                       problem.time(Field.SINCE).map(ClockTime::withDate).orElse(UNKNOWN_TIME)),
-              "bring that host back, or if it is gone for good: leasehold retire "
-                  + ShellWord.of(host));
+              Remedy.of("bring that host back")
+                  .onlyIf("it is gone for good")
+                  .run("leasehold retire", host));
       case DEFINITION_NOT_KEPT ->
           new Words(
               "guest %s would not fail over if this host died: its definition cannot be saved in %s: %s"
@@ -368,18 +369,18 @@ public final class ProblemText {
           new Words(
               "if host %s died now, these HA guests %s not fail over: %s"
                   .formatted(host, cause.isEmpty() ? "would" : "might", problem.get(Field.HOLDER)),
-              "\"leasehold check\" says why");
+              Remedy.of("to see why, run").run(CHECK));
       case HOST_WITHOUT_HA ->
           new Words(
               "host %s keeps no records, so its guests do not fail over and it takes none: %s"
                   .formatted(host, cause),
-              "run \"leasehold check\" there");
+              Remedy.of("run there").run(CHECK));
       case HOST_UNFIT ->
           new Words("host %s takes no guests in a failover or a drain: %s".formatted(host, cause));
       case FAILOVER_FAILS ->
           new Words(
               "failover does not work: " + cause,
-              "\"leasehold check\" shows which guests are affected");
+              Remedy.of("to see which guests are affected, run").run(CHECK));
       case STORAGE_OUTAGE ->
           new Words(
               "the storage of %s has not answered since %s; the guests of this host keep running, but %s"
@@ -426,8 +427,8 @@ public final class ProblemText {
                       problem.get(Field.SETTINGS),
                       problem.get(Field.VALUE),
                       cause.isEmpty() ? "" : " (" + cause + ")"),
-              "to apply it, shut down or move this host's guests, then: systemctl stop leasehold &&"
-                  + " systemctl start leasehold");
+              Remedy.of("to apply it, shut down or move this host's guests, then")
+                  .run("systemctl stop leasehold && systemctl start leasehold"));
       case LIBVIRT_SOCKET_LOST -> new Words("no guest can be started: " + cause);
       case SERVICE_UNAVAILABLE ->
           new Words(
@@ -447,12 +448,12 @@ public final class ProblemText {
       case NOTIFY_FAILS ->
           new Words(
               "notify_command has failed (" + cause + "), so alarms may reach nobody",
-              "to see why, run as root: leasehold test-notify");
+              Remedy.of("to see why, run as root").run("leasehold test-notify"));
       case DAEMON_ENDING ->
           new Words(
               "the daemon %s at %s, and keeps running for %s"
                   .formatted(cause, since(problem), problem.get(Field.HOLDER)));
-      case DAEMON_DOWN -> new Words(cause, "start it: systemctl start leasehold");
+      case DAEMON_DOWN -> new Words(cause, Remedy.of("start it").run("systemctl start leasehold"));
       case DAEMON_UNREACHABLE -> new Words("the daemon of this host cannot be queried: " + cause);
       case STORE_UNREADABLE -> new Words(cause, "check the storage of the lease directory");
       case LEASES_UNREAD ->
@@ -476,25 +477,11 @@ public final class ProblemText {
         : "may have to be stopped at any time, and " + latest;
   }
 
-  private static Words failoverComing(Problem problem) {
-    String host = problem.get(Field.HOST);
-    String state = "host " + host + " " + problem.get(Field.CAUSE);
-    if (problem.get(Field.UNTIL).isEmpty()) {
-      return new Words(state);
-    }
-    String begins = problem.get(Field.HOLDER) + " begins at " + time(problem, Field.UNTIL);
-    if (!problem.get(Field.REMEDY).isEmpty()) {
-      return new Words(state + "; the restart of " + begins);
-    }
-    String hostId = problem.get(Field.HOST_ID);
-    return new Words(
-        state + "; the failover of " + begins + ", unless that host is back by then",
-        hostId.matches("[0-9]{1,9}") ? confirmFenced(host, Long.parseLong(hostId)) : "");
-  }
-
-  /** Returns the advice to confirm a host as fenced, which frees its disks sooner. */
-  public static String confirmFenced(String host, long hostId) {
-    return "if you know that it is off: leasehold fenced " + ShellWord.ofHost(host, hostId);
+  /** Returns the remedy of confirming a host as fenced, which frees its disks sooner. */
+  public static Remedy confirmFenced(String host, long hostId) {
+    return Remedy.NONE
+        .onlyIf("you know that it is off")
+        .run("leasehold fenced", ShellWord.ofHost(host, hostId));
   }
 
   private static String lost(Problem problem) {
@@ -550,7 +537,7 @@ public final class ProblemText {
           "guest " + subject + " can use its disks again, or no longer runs on that host";
       case HOST_SILENT -> "host " + subject + " is back, or was fenced or retired";
       case HOST_OFFLINE -> "host " + subject + " is back, or was retired";
-      case FAILOVER_COMING -> "the wait for the failover from host " + subject + " is over";
+
       case HOST_LOSS_NOT_COVERED ->
           "host " + subject + " no longer runs HA guests that would not fail over";
       case HOST_UNFIT -> "host " + subject + " can take guests again";
@@ -564,7 +551,7 @@ public final class ProblemText {
   private static String describeLoss(Problem problem) {
     String host = "host " + problem.get(Field.HOST);
     return switch (problem.get(Field.END)) {
-      case "exited" -> "which ran on " + host;
+      case "exited", "unrecorded" -> "which ran on " + host;
       case "halted" -> "halted on " + host;
       case "crashed" -> "whose QEMU has crashed on " + host;
       case "host_shutdown", "drained" -> "stopped for the maintenance of " + host;

@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.lease.Member;
 import java.math.BigInteger;
 import java.time.Duration;
 import java.time.Instant;
@@ -34,7 +35,7 @@ import java.util.stream.Stream;
 public record Report(
     ThisHost host,
     List<Host> hosts,
-    List<OfflineHost> offline,
+    List<Absence> absences,
     List<StoreAddress> stores,
     List<Outage> outages,
     List<Guest> guests,
@@ -55,7 +56,7 @@ public record Report(
     return new Report(
         host,
         hosts,
-        offline,
+        absences,
         stores,
         outages,
         otherGuests,
@@ -301,10 +302,49 @@ public record Report(
    */
   public record OfflineHost(String name, Instant since) {}
 
+  /**
+   * A host of the cluster that does not renew the delta lease under which it has run its guests.
+   *
+   * @param name the host's full name, from a sealed record
+   * @param member that delta lease; its generation is 0 if it is not known
+   * @param lastSeen a time at which the host still had that delta lease
+   * @param lastHeartbeat when this daemon has last seen the host renew; empty if it never has
+   * @param hasLostLeases whether the host has had to stop its guests by now
+   * @param destinations the hosts to which a failover would bring its guests now
+   */
+  public record Absence(
+      String name,
+      Member member,
+      Absence.Kind kind,
+      Instant lastSeen,
+      Optional<Instant> lastHeartbeat,
+      boolean hasLostLeases,
+      List<String> destinations) {
+    /** What the delta lease proves. */
+    public enum Kind {
+      /** The host has missed its renewals, and other hosts may not take its leases yet. */
+      UNRESPONSIVE,
+      /** The host's leases have expired, or it is fenced. */
+      DOWN,
+      /** The host has released its host id, or that id has a later generation. */
+      OFFLINE,
+      /** The host has joined anew, and guests of its former delta lease wait for their restart. */
+      REJOINED
+    }
+  }
+
+  /** Returns the absent hosts that are gone. */
+  public List<OfflineHost> offline() {
+    return absences.stream()
+        .filter(it -> it.kind() == Absence.Kind.DOWN || it.kind() == Absence.Kind.OFFLINE)
+        .map(it -> new OfflineHost(it.name(), it.lastSeen()))
+        .toList();
+  }
+
   /** Copies the lists. */
   public Report {
     hosts = List.copyOf(hosts);
-    offline = List.copyOf(offline);
+    absences = List.copyOf(absences);
     stores = List.copyOf(stores);
     outages = List.copyOf(outages);
     guests = List.copyOf(guests);
@@ -335,7 +375,7 @@ public record Report(
   /** Collects the parts of a report from the services of a daemon. Not thread-safe. */
   public static final class Builder {
     private String hostName;
-    private final List<OfflineHost> offline = new ArrayList<>();
+    private final List<Absence> absences = new ArrayList<>();
     private final Set<String> active = new HashSet<>();
     private final List<Host> hosts = new ArrayList<>();
     private final List<StoreAddress> stores = new ArrayList<>();
@@ -413,9 +453,9 @@ public record Report(
       deletedGuests.add(name);
     }
 
-    /** Adds a host that is offline. */
-    public void addOfflineHost(OfflineHost host) {
-      offline.add(host);
+    /** Adds a host that is absent. */
+    public void addAbsence(Absence host) {
+      absences.add(host);
     }
 
     /** Adds a problem that this host or another host has found. */
@@ -499,7 +539,7 @@ public record Report(
       return new Report(
           new ThisHost(hostName, obstacle, joinedBy, watchdogOff, covered),
           hosts,
-          offline,
+          absences,
           stores,
           outages,
           allGuests(),

@@ -8,12 +8,13 @@ import dev.leasehold.console.ClockTime;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.status.Headline;
 import dev.leasehold.report.status.Incident;
-import dev.leasehold.report.status.Incidents;
+import dev.leasehold.report.status.IncidentRow;
 import java.time.Instant;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 
 /** The incidents as {@code status} prints them below its first line. */
 final class ProblemLines {
@@ -34,14 +35,14 @@ final class ProblemLines {
   }
 
   /** Returns a paragraph for each incident, with its consequences below its cause. */
-  static String of(List<Incident> incidents, Headline headline, boolean all, Instant now) {
+  static String of(List<IncidentRow> incidents, Headline headline, boolean all, Instant now) {
     ProblemLines lines = new ProblemLines(headline, all, now);
     incidents.forEach(lines::add);
     return lines.text
         + (lines.leftOut == 0 ? "" : "further problems: " + lines.leftOut + "; --all lists them\n");
   }
 
-  private void add(Incident incident) {
+  private void add(IncidentRow incident) {
     if (incident.ended().isPresent()) {
       text.append(
           "over      from %s to %s\n    %s\n"
@@ -52,19 +53,24 @@ final class ProblemLines {
       return;
     }
     List<ProblemText.Line> lines = ProblemText.lines(incident.problems());
-    ProblemText.Line cause = lines.getFirst();
-    if (!admit(cause)) {
+    if (!lines.isEmpty() && !admit(lines.getFirst())) {
       leftOut += lines.size() - 1;
       return;
     }
-    text.append(heading(incident, cause.problem()));
-    if (Incidents.hostOf(incident.id()).isPresent()) {
+    text.append(heading(incident));
+    if (incident.type().equals(Optional.of(Incident.Type.HOST_ABSENT))) {
       if (!headline.line().contains(incident.summary())) {
         text.append("\n    ").append(incident.summary());
       }
-      text.append("\n    what to do: ").append(incident.action().orElse("nothing at present"));
-      text.append("\n    - ").append(ProblemText.oneLine(ProblemText.message(cause.problem())));
+      incident.action().ifPresent(it -> text.append("\n    what to do: ").append(it));
+      lines.stream()
+          .limit(1)
+          .forEach(
+              it ->
+                  text.append("\n    - ")
+                      .append(ProblemText.oneLine(ProblemText.message(it.problem()))));
     } else {
+      ProblemText.Line cause = lines.getFirst();
       text.append(
           headline.line().contains(cause.sentence())
               ? ": see the first line"
@@ -87,15 +93,20 @@ final class ProblemLines {
     return line.problem().isDanger() ? line.labelled() : line.sentence();
   }
 
-  private String heading(Incident incident, Problem problem) {
-    boolean isOrdinary = incident.problems().stream().noneMatch(Problem::needsAttention);
+  private String heading(IncidentRow incident) {
+    Optional<Problem> cause = incident.problems().stream().findFirst();
+    boolean isOrdinary =
+        cause.isPresent() && incident.problems().stream().noneMatch(Problem::needsAttention);
     return "%-8s  %s%s%s"
         .formatted(
             isOrdinary
-                ? problem.severity().name().toLowerCase(Locale.ROOT)
+                ? cause.get().severity().name().toLowerCase(Locale.ROOT)
                 : incident.level().name(),
-            problem.kind().text(),
+            cause.map(it -> it.kind().text()).orElse(incident.id()),
             incident.since().map(at -> " since " + ClockTime.of(at, now)).orElse(""),
-            problem.time(Field.MUTED).map(at -> ", muted at " + ClockTime.of(at, now)).orElse(""));
+            cause
+                .flatMap(it -> it.time(Field.MUTED))
+                .map(at -> ", muted at " + ClockTime.of(at, now))
+                .orElse(""));
   }
 }

@@ -27,8 +27,7 @@ import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.Headline;
 import dev.leasehold.report.status.HostKnowledge;
-import dev.leasehold.report.status.Incident;
-import dev.leasehold.report.status.Incidents;
+import dev.leasehold.report.status.IncidentRow;
 import dev.leasehold.report.status.LeaseQuery;
 import dev.leasehold.report.status.ReportMaker;
 import dev.leasehold.report.status.ScanMode;
@@ -198,7 +197,7 @@ class StatusTextTest {
       problems.add(ProblemKind.RECORD_FAILS.problem().because("r" + i).with(Field.SINCE, now));
     }
     Headline headline = Headline.of(new LeaseUsage(true, "protected"), problems, Optional.empty());
-    List<Incident> incidents = Incidents.of(problems, Optional.empty());
+    List<IncidentRow> incidents = IncidentRow.all(problems, Optional.empty());
     String time = ClockTime.of(now, now);
 
     assertThat(ProblemLines.of(incidents, headline, false, now))

@@ -74,10 +74,6 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     CAUSE,
     /** What an administrator can do, in words for people. */
     REMEDY,
-    /** The hosts on which guests are going to be restarted, in words for people. */
-    DESTINATION,
-    /** Present only if a lasting obstacle keeps a guest from being restarted. */
-    BLOCKED,
     /** The other host that has found and published the problem. */
     REPORTED_BY,
     /** Present only while the problem is muted: the time of the mute, in ISO 8601. */

@@ -37,8 +37,8 @@ import java.util.Set;
  *   <li>Give it the trait {@code MAY_BE_MUTED}, unless it can mean a second writer.
  * </ol>
  *
- * <p>{@code ProblemRules} says how soon a kind is notified, and whether its end can be found
- * without the lease store.
+ * <p>{@code Incidents} says of which incident a kind is a detail. {@code ProblemRules} says how
+ * soon a kind is notified, and whether its end can be found without the lease store.
  *
  * <p>The terminal, {@code --monitor}, {@code --json}, and the status page then show the problem
  * without further changes. A critical or unknown problem also sets the metric {@code
@@ -120,7 +120,7 @@ public enum ProblemKind {
   /** The leases are lost because another host has written into this host's delta lease. */
   HOST_ID_CONFLICT(CRITICAL, HOST_ID),
 
-  /** A guest with high availability has crashed, was lost or is halted, and does not run yet. */
+  /** A guest has crashed, was lost or is halted, and does not run yet. */
   GUEST_DOWN(CRITICAL, FAILOVER, DOWNTIME, OF_CLUSTER, MAY_BE_MUTED),
 
   /** A guest that was told to shut down, for a stop or a cold move, still runs. */
@@ -147,15 +147,6 @@ public enum ProblemKind {
 
   /** {@code fence_command} has failed to fence an unresponsive host. */
   FENCE_FAILED(WARNING, FAILOVER, OF_CLUSTER),
-
-  /** The guests of a host that is unresponsive or shut down are going to fail over. */
-  FAILOVER_COMING(WARNING, FAILOVER, DOWNTIME, OF_CLUSTER),
-
-  /** The guests of an unresponsive host without a watchdog wait until it is fenced. */
-  FENCING_NEEDED(CRITICAL, FAILOVER, DOWNTIME, OF_CLUSTER),
-
-  /** An unresponsive host has guests that are not failing over, such as guests without HA. */
-  NO_FAILOVER(CRITICAL, FAILOVER, DOWNTIME, OF_CLUSTER),
 
   /** An unresponsive host has the leases of holders of which the cluster keeps no record. */
   GUESTS_DOWN(CRITICAL, FAILOVER, DOWNTIME),

@@ -24,10 +24,12 @@ import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.ha.ports.GuestEvent;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.report.Report;
 import dev.leasehold.report.StoreText;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import java.time.Duration;
@@ -47,6 +49,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -61,7 +64,7 @@ public final class EventLog implements LeaseListener {
   private final Clock clock;
   private final BiConsumer<System.Logger.Level, String> log;
   private final ProblemTracker problems;
-  private final IncidentTracker incidents;
+  private final Messenger incidents;
   private final HostAlarms hosts;
   private final Map<String, Long> counts = new HashMap<>();
   private final Deque<DaemonEvent> last = new ArrayDeque<>();
@@ -84,7 +87,7 @@ public final class EventLog implements LeaseListener {
     this.clock = clock;
     this.log = log;
     this.problems = new ProblemTracker(this, clock);
-    this.incidents = new IncidentTracker(this, clock);
+    this.incidents = new Messenger(this, clock);
     this.hosts =
         new HostAlarms(
             this,
@@ -97,8 +100,8 @@ public final class EventLog implements LeaseListener {
     return problems;
   }
 
-  /** Returns the tracker that records the messages of incidents in this log. */
-  public IncidentTracker incidents() {
+  /** Returns the sender of the messages of incidents, which records them in this log. */
+  public Messenger incidents() {
     return incidents;
   }
 
@@ -123,7 +126,7 @@ public final class EventLog implements LeaseListener {
   /** Forwards further events to {@code notify_command}, with a queue of this capacity. */
   public void notifyBy(Notifier sender, int capacity) {
     notifier = Optional.of(sender);
-    sender.onDelivery(incidents::delivered);
+    sender.onDelivery(incidents::note);
     notifications =
         Optional.of(new SlowQueue<>("leasehold-notify", capacity, Notifier::wants, sender));
     notifications.ifPresent(this::handTo);
@@ -169,7 +172,9 @@ public final class EventLog implements LeaseListener {
   /** Records an event that has happened now. */
   public void add(EventName name, Name lockspace, Map<String, Object> facts, String message) {
     Map<String, Object> all = new LinkedHashMap<>(facts);
-    incidents.incidentOf(name, lockspace, facts).ifPresent(id -> all.put(DaemonEvent.INCIDENT, id));
+    if (StoreAddress.isStore(lockspace.toString())) {
+      incidents.incidentOf(name, facts).ifPresent(id -> all.put(DaemonEvent.INCIDENT, id));
+    }
     add(name.text(), lockspace.toString(), all, message);
   }
 
@@ -179,6 +184,9 @@ public final class EventLog implements LeaseListener {
     counts.merge(event.name(), 1L, Long::sum);
     log.accept(event.level(), event.line());
     remember(event);
+    if (event.is(EventName.GUEST_RESTARTED)) {
+      incidents.note(event);
+    }
     queues.forEach(queue -> queue.put(event));
   }
 
@@ -346,6 +354,16 @@ public final class EventLog implements LeaseListener {
     return clock.wallTime().plus(left).truncatedTo(ChronoUnit.SECONDS);
   }
 
+  /**
+   * Follows the problems that a poll has found, and sends the messages that are due.
+   *
+   * @param mayPersist see {@link ProblemTracker#update}
+   */
+  public void poll(Report raw, List<Problem> found, Predicate<Problem> mayPersist) {
+    problems.update(found, mayPersist);
+    incidents.update(raw.with(raw.guests(), problems.shown(found)));
+  }
+
   /** Names a process by its id, and by its label if it holds leases in this lockspace. */
   String processName(Name lockspace, int pid) {
     return engine.stream()
@@ -358,10 +376,10 @@ public final class EventLog implements LeaseListener {
 
   @Override
   public void atRisk(Name lockspace, Duration remaining) {
-    problems.begin(
-        problemIn(lockspace, ProblemKind.LEASE_AT_RISK),
+    String cause =
         "this host cannot renew its leases%s; %s at %s unless it can by then"
-            .formatted(inFileOf(lockspace), whoIsStopped(lockspace), time(remaining)));
+            .formatted(inFileOf(lockspace), whoIsStopped(lockspace), time(remaining));
+    problems.begin(problemIn(lockspace, ProblemKind.LEASE_AT_RISK).because(cause), cause);
   }
 
   private Optional<LockspaceView> find(Name lockspace) {
@@ -396,7 +414,8 @@ public final class EventLog implements LeaseListener {
             + " are lost, and guests that have them are stopped: ";
     switch (reason) {
       case EXPIRED, REPLACED, CORRUPT ->
-          problems.begin(problemIn(lockspace, ProblemKind.LEASE_LOST), lost + message);
+          problems.begin(
+              problemIn(lockspace, ProblemKind.LEASE_LOST).because(lost + message), lost + message);
       case REMOVED, SHUTDOWN ->
           add(
               EventName.LOCKSPACE_LEFT,
@@ -470,6 +489,18 @@ public final class EventLog implements LeaseListener {
       facts.put(DaemonEvent.QUIET, "set-up");
     }
     ofCluster(EventName.GUEST_PROTECTED, facts, message);
+  }
+
+  /** Records what has happened to a guest. */
+  public void add(GuestEvent event) {
+    EventName name =
+        switch (event.kind()) {
+          case CRASHED -> EventName.GUEST_CRASHED;
+          case RESTARTED -> EventName.GUEST_RESTARTED;
+          case MOVED -> EventName.GUEST_MOVED;
+          case AUTOSTART_SKIPPED -> EventName.AUTOSTART_SKIPPED;
+        };
+    ofCluster(name, event.facts(), event.message());
   }
 
   /** Records an event about the lease store's cluster, or about a guest of it. */

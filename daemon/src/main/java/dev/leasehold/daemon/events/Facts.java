@@ -20,6 +20,7 @@ import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.StoreText;
 import java.time.Instant;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -85,6 +86,15 @@ public final class Facts {
         .filter(kind -> kind.text().equals(event.topic()))
         .findFirst()
         .map(kind -> new Problem(kind, severity, fields));
+  }
+
+  /** Returns a problem with only those fields that say what it is about. */
+  static Problem identity(Problem problem) {
+    Map<Field, String> fields = new HashMap<>(problem.fields());
+    fields
+        .keySet()
+        .removeIf(it -> it == Field.SINCE || (it != Field.LOCKSPACE && !RECORDED.contains(it)));
+    return new Problem(problem.kind(), problem.severity(), fields);
   }
 
   /** Adds a lockspace to a problem, unless it is that of the lease store. */

@@ -32,8 +32,8 @@ public final class ProblemRules {
    *
    * @param isDaemonNew whether a set-up may still be under way
    */
-  static Duration grace(ProblemKind kind, boolean isDaemonNew) {
-    return switch (kind) {
+  static Duration grace(Problem problem, boolean isDaemonNew) {
+    return switch (problem.kind()) {
       case RESET_COMING,
           DISK_UNAVAILABLE,
           IMAGE_DENIED,
@@ -41,6 +41,7 @@ public final class ProblemRules {
           DUPLICATE_UUID,
           STORAGE_NEARLY_FULL,
           JOURNAL_UNWRITABLE,
+          HOST_OFFLINE,
           HOST_DRAINED ->
           Duration.ZERO;
       case GUEST_WITHOUT_LEASES -> Duration.ofSeconds(isDaemonNew ? 60 : 0);
@@ -62,18 +63,10 @@ public final class ProblemRules {
       // Hosts need up to four renewals to find each other.
       case OUTAGE_NOT_SURVIVED -> Duration.ofSeconds(80);
       // An ordinary restart is over by then. A restart that is blocked is announced at once.
-      case GUEST_DOWN -> Duration.ofSeconds(90);
+      case GUEST_DOWN -> Duration.ofSeconds(isUnrecordedEnd(problem) ? 30 : 90);
       case NOT_READY -> Duration.ofMinutes(10);
       default -> Duration.ofSeconds(10);
     };
-  }
-
-  /** Returns the number of guests that have lost their cover; 0 for any other problem. */
-  static int extent(Problem problem) {
-    String number = problem.get(Field.VALUE);
-    return problem.kind() == ProblemKind.HOST_LOSS_NOT_COVERED && number.matches("[0-9]{1,9}")
-        ? Integer.parseInt(number)
-        : 0;
   }
 
   /** Whether this kind is about this host's delta lease. One such problem hides the others. */
@@ -89,9 +82,15 @@ public final class ProblemRules {
     return StoreAddress.isStore(lockspace(problem))
         && switch (problem.kind()) {
           case DUPLICATE_UUID, NAMESAKE, NAMESAKE_HAS_RUN, HOST_IGNORES_LEASE, FENCE_FAILED -> true;
+          case GUEST_DOWN -> isUnrecordedEnd(problem);
           case NOT_READY, LIBVIRT_UNPROTECTED, LATE_WRITES, HOLDER_STUCK, GUESTS_STOPPED -> false;
           default -> !problem.kind().isOfCluster() && !isOfHostLease(problem.kind());
         };
+  }
+
+  /** Whether a guest has ended whose record still shows the other hosts that it runs. */
+  private static boolean isUnrecordedEnd(Problem problem) {
+    return problem.get(Field.END).equals("unrecorded");
   }
 
   /** Whether only a host that renews its lease can find that a problem of this kind has ended. */

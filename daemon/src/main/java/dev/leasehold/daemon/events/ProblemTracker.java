@@ -82,8 +82,8 @@ public final class ProblemTracker {
     /** When the problem was last found. */
     private long foundAt;
 
-    /** The text that was given to {@link #begin}, until a poll has found the problem. */
-    private Optional<String> message = Optional.empty();
+    /** Whether {@link #begin} has reported the problem, and no poll has found it since. */
+    private boolean isUnpolled;
 
     /** The id of the incident in which the problem was recorded. */
     private String incident = "";
@@ -94,12 +94,6 @@ public final class ProblemTracker {
 
     /** A severity above this one is worth a notification. */
     private Severity notified = Severity.NOTICE;
-
-    /** A greater {@linkplain ProblemRules#extent extent} is worth a notification, too. */
-    private int notifiedExtent;
-
-    /** When the problem last had the notified extent, or a greater one. */
-    private long extentSeenAt;
 
     /** The cause that this daemon has last recorded or restated. */
     private Optional<String> cause = Optional.empty();
@@ -117,24 +111,11 @@ public final class ProblemTracker {
       this.risenAt = now;
     }
 
-    /** A problem that has shrunk for good is notified again when it grows. */
-    void followExtent(Problem found, long now) {
-      int extent = ProblemRules.extent(found);
-      if (extent >= notifiedExtent || now - extentSeenAt > FLAPPING.toNanos()) {
-        notifiedExtent = Math.min(notifiedExtent, extent);
-        extentSeenAt = now;
-      }
-    }
-
-    boolean isExceededBy(Problem found) {
-      return found.needsAttention() && ProblemRules.extent(found) > notifiedExtent;
-    }
-
     /** A producer that could not know may need as long as the grace to find the problem again. */
     void keepOpen(long now) {
       boolean hasProof =
           ProblemRules.isOfHostLease(problem.kind()) || problem.kind() == ProblemKind.GUEST_DOWN;
-      Duration grace = ProblemRules.grace(problem.kind(), /* isDaemonNew= */ isInherited);
+      Duration grace = ProblemRules.grace(problem, /* isDaemonNew= */ isInherited);
       Duration search = isInherited ? START.plus(grace) : grace;
       endsAt = now + (hasProof ? hold : hold.plus(search)).toNanos();
     }
@@ -162,7 +143,7 @@ public final class ProblemTracker {
         course.isInherited = true;
         course.isRecorded = true;
         course.incident = event.fact(DaemonEvent.INCIDENT);
-        course.notifiedExtent = ProblemRules.extent(problem.get());
+
         course.wasNotified = event.isUrgent();
         course.notified = event.isUrgent() ? problem.get().severity() : Severity.NOTICE;
       }
@@ -177,10 +158,10 @@ public final class ProblemTracker {
     begin(problem, ProblemText.sentence(problem));
   }
 
-  /** Like {@link #begin(Problem)}, for a caller that knows more than the problem's fields say. */
+  /** Like {@link #begin(Problem)}, with another sentence for its event. */
   public synchronized void begin(Problem problem, String message) {
     Course course = follow(marked(List.of(problem)).getFirst());
-    course.message = Optional.of(message);
+    course.isUnpolled = true;
     announce(course, () -> message);
   }
 
@@ -199,9 +180,8 @@ public final class ProblemTracker {
    *
    * @param problem as it is now. It is a mere notice while it is not found, but may come back
    * @param asAnnounced the problem without any worsening that has yet to outlast its grace
-   * @param message the text that was given to {@link #begin}, if no poll has found the problem
    */
-  record Announced(Problem problem, Problem asAnnounced, Optional<String> message) {}
+  record Announced(Problem problem, Problem asAnnounced) {}
 
   synchronized List<Announced> announced() {
     List<Announced> all = new ArrayList<>();
@@ -210,15 +190,11 @@ public final class ProblemTracker {
         boolean isFound =
             !course.isInherited
                 && clock.bootNanos() - course.foundAt < FIRST_HOLD.toNanos()
-                && (course.message.isPresent() || course.foundAt >= polledAt);
+                && (course.isUnpolled || course.foundAt >= polledAt);
         Problem problem = course.problem.noticeIf(!isFound);
         Problem told =
             problem.withSeverity(Collections.min(List.of(problem.severity(), course.notified)));
-        all.add(
-            new Announced(
-                problem,
-                course.isExceededBy(told) ? told.with(Field.VALUE, course.notifiedExtent) : told,
-                course.message));
+        all.add(new Announced(problem, told));
       }
     }
     return all;
@@ -269,7 +245,7 @@ public final class ProblemTracker {
     for (Problem problem : found.values()) {
       Course course = follow(problem);
       if (clock.bootNanos() - course.risenAt
-          >= ProblemRules.grace(problem.kind(), isDaemonNew()).toNanos()) {
+          >= ProblemRules.grace(problem, isDaemonNew()).toNanos()) {
         announce(course, () -> ProblemText.sentence(problem));
       }
     }
@@ -305,9 +281,8 @@ public final class ProblemTracker {
       course = new Course(problem, sinceOf(problem), Collections.min(List.of(hold, MAX_HOLD)), now);
       courses.put(key, course);
     }
-    course.followExtent(problem, now);
-    if ((problem.needsAttention() && !course.problem.needsAttention())
-        || (course.isExceededBy(problem) && !course.isExceededBy(course.problem))) {
+
+    if (problem.needsAttention() && !course.problem.needsAttention()) {
       course.risenAt = now;
     }
     if (problem.isMuted()) {
@@ -315,7 +290,7 @@ public final class ProblemTracker {
     }
     course.problem = problem;
     course.foundAt = now;
-    course.message = Optional.empty();
+    course.isUnpolled = false;
     course.isInherited = false;
     course.endsAt = now + (course.isRecorded ? course.hold : FIRST_HOLD).toNanos();
     return course;
@@ -336,10 +311,10 @@ public final class ProblemTracker {
     String budget = problem.kind() + " " + StoreAddress.isStore(ProblemRules.lockspace(problem));
     Map<String, Object> facts = new LinkedHashMap<>();
     facts.put(DaemonEvent.SEVERITY, Facts.text(problem.severity()));
-    boolean isWorse = rank(problem).compareTo(course.notified) > 0 || course.isExceededBy(problem);
+    boolean isWorse = rank(problem).compareTo(course.notified) > 0;
     // The other hosts learn only of announced problems, and one message tells of a whole storage.
     if (isWorse && (problem.kind() == ProblemKind.DISK_UNAVAILABLE || notifications.take(budget))) {
-      course.notifiedExtent = ProblemRules.extent(problem);
+
       course.notified = problem.severity();
       course.wasNotified = true;
       record(problem.kind().text(), course, facts, message.get() + notifications.note(budget));

@@ -74,7 +74,7 @@ public final class AutostartService extends Service {
         context.tasks(),
         FailoverService.autostartDelay(),
         () -> isRetired || isClosed(),
-        event -> DaemonSite.report(event, context),
+        context.events()::add,
         context.log()::warn);
   }
 

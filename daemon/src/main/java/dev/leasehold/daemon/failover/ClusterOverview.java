@@ -8,10 +8,9 @@ import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.daemon.events.HostAlarms;
-import dev.leasehold.daemon.events.Peers;
+import dev.leasehold.daemon.events.Messenger;
 import dev.leasehold.daemon.failover.UnrecordedGuests.HostList;
 import dev.leasehold.daemon.service.DaemonContext;
-import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.ha.control.GuestScheduler;
@@ -33,9 +32,9 @@ import dev.leasehold.ha.rules.GuestReason;
 import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.ProcFile;
-import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.report.GuestText;
 import dev.leasehold.report.Report;
+import dev.leasehold.report.Report.Absence;
 import dev.leasehold.report.Report.Guest;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -58,7 +57,6 @@ import java.util.stream.Collectors;
  * cluster, and the hosts that are offline. A report never waits for the storage. Thread-safe.
  */
 public final class ClusterOverview {
-  private static final String WAS_RESET = "was reset, and its former leases have yet to expire";
 
   /** For this long a snapshot proves that the guests of other hosts run. */
   private static final Duration RECENT = Duration.ofSeconds(30);
@@ -143,7 +141,7 @@ public final class ClusterOverview {
   // ---- other hosts ----
 
   /** Reports unresponsive hosts from the same snapshot that changes the states of their guests. */
-  void reportUnresponsiveHosts(HostAlarms alarms) {
+  public void reportUnresponsiveHosts(HostAlarms alarms) {
     Optional<ClusterSnapshot> fresh =
         scheduler.lastSnapshot().filter(it -> it.readAt() != reportedAt && !it.keys().isEmpty());
     // Storage that refuses this host's renewal may refuse those of the others, too.
@@ -167,19 +165,31 @@ public final class ClusterOverview {
   }
 
   /** Returns the other hosts with their alarms; empty while this host cannot read their offers. */
-  Optional<Peers> peers() {
-    return scheduler.lastSnapshot().filter(it -> !it.keys().isEmpty()).map(this::peersIn);
+  public Optional<List<Messenger.Peer>> peers() {
+    return current()
+        .filter(it -> !it.keys().isEmpty() && !ports.cluster().isUnavailable())
+        .map(
+            cluster ->
+                cluster.facts().offers().stream()
+                    .filter(this::isOfOtherHost)
+                    .map(
+                        it ->
+                            new Messenger.Peer(
+                                it.host(),
+                                it.member(),
+                                cluster.hosts().liveness(it.member()),
+                                it.bulletin().alarms()))
+                    .toList());
   }
 
-  private Peers peersIn(ClusterSnapshot cluster) {
-    List<Peers.Peer> peers = new ArrayList<>();
-    for (Offer offer : cluster.facts().offers()) {
-      if (isOfOtherHost(offer)) {
-        boolean isGone = cluster.hosts().liveness(offer.member()).isGone();
-        peers.add(new Peers.Peer(offer.host(), isGone, offer.bulletin().alarms()));
-      }
-    }
-    return new Peers(ports.settings().name(), peers);
+  /**
+   * Returns the snapshot from which the states of the guests were derived, if it is current.
+   * Storage that refuses only writes can still be read, but its heartbeats then prove nothing.
+   */
+  private Optional<ClusterSnapshot> current() {
+    return scheduler
+        .decidedBy()
+        .filter(it -> !ports.cluster().isInOutage() && scheduler.isCurrent(it));
   }
 
   private boolean isOfOtherHost(Offer offer) {
@@ -187,7 +197,14 @@ public final class ClusterOverview {
   }
 
   /** Whether a problem of the cluster may last although the report lacks it. */
-  boolean mayPersist(Problem problem, Report report) {
+  public boolean mayPersist(Problem problem, Report report) {
+    // These problems are found without records, and so also while failover does not work.
+    if (problem.kind() == ProblemKind.HOST_SILENT || problem.kind() == ProblemKind.FENCE_FAILED) {
+      return report.offline().stream().anyMatch(it -> it.name().equals(problem.subject()));
+    }
+    if (!problem.kind().isOfCluster()) {
+      return false;
+    }
     Optional<ClusterSnapshot> cluster =
         scheduler.decidedBy().filter(scheduler::isCurrent).filter(it -> !it.keys().isEmpty());
     return cluster.isEmpty()
@@ -223,23 +240,6 @@ public final class ClusterOverview {
     return state.runs() || state == Guest.State.PAUSED;
   }
 
-  /** Returns the last offers of the hosts that are gone, and have not come back. */
-  private List<Offer> offline(ClusterSnapshot cluster) {
-    return cluster.facts().offers().stream()
-        .filter(offer -> cluster.hosts().liveness(offer.member()).isGone() && !isBack(offer))
-        .toList();
-  }
-
-  /**
-   * Whether a live host has the name in this offer. The host may have come back without publishing
-   * a new offer.
-   */
-  private boolean isBack(Offer offer) {
-    return manager.lockspaces().hostsIfKnown(DaemonContext.STORE).stream()
-        .filter(host -> host.state() == HostState.LIVE || host.state() == HostState.UNKNOWN)
-        .anyMatch(host -> HostNames.mayBeOf(host.ownerName().toString(), offer.host()));
-  }
-
   /** Turns the faults that a survey of all records has found into problems for the next reports. */
   void take(Optional<GuestStore.Survey> survey, GuestStore store) throws IOException {
     if (survey.isEmpty() || survey.equals(surveyed)) {
@@ -268,13 +268,9 @@ public final class ClusterOverview {
 
   /** Adds the guests, the offline hosts and the problems of failover to a report. */
   public void report(Report.Builder report) {
-    // Storage that refuses only writes can still be read, but its heartbeats then prove nothing.
-    boolean isOutage = lockspace().filter(LockspaceView::survivesOutage).isPresent();
-    Optional<ClusterSnapshot> cluster =
-        scheduler.lastSnapshot().filter(it -> !isOutage && scheduler.isCurrent(it));
+    Optional<ClusterSnapshot> cluster = current();
     List<GuestScheduler.Status> all =
         scheduler.status().stream()
-            .map(it -> isOutage ? inOutage(it) : it)
             .sorted(Comparator.comparing(it -> it.record().guest().name()))
             .toList();
     List<Guest> guests = all.stream().flatMap(it -> row(it, cluster).stream()).toList();
@@ -291,11 +287,17 @@ public final class ClusterOverview {
       }
       if (guest.isDown(ports.clock().bootNanos(), ports.settings().rebootWait())) {
         Problem lost = down(guest.record(), guest.decision().message(ports.daemon()::shown));
-        Problem down = guest.decision().isDown() ? lost.with(Field.BLOCKED, true) : lost;
+        boolean isOfLiveHost =
+            cluster.filter(it -> it.isAlive(guest.record().run().machine())).isPresent();
+        // Nobody expects a guest without HA to be restarted at once.
+        Problem down =
+            guest.hasHa() || guest.decision().isDown() || !isOfLiveHost
+                ? lost
+                : lost.withSeverity(Problem.Severity.WARNING);
         report.addProblem(
             switch (guest.decision().reason()) {
               case HALTED -> down.with(Field.END, "halted");
-              case CRASH_UNRECORDED -> down.with(Field.END, "exited");
+              case CRASH_UNRECORDED -> down.with(Field.END, "unrecorded");
               default -> down;
             });
       }
@@ -309,17 +311,14 @@ public final class ClusterOverview {
         scheduler.decidedBy().filter(this::provesStates).isPresent()
             && all.stream().noneMatch(it -> mayNotRun(it.decision()))
             && cluster.filter(it -> isCovered(guests, it)).isPresent());
-    guests.stream()
-        .filter(guest -> guest.failoverAt().isPresent())
-        .collect(Collectors.groupingBy(Guest::host, TreeMap::new, Collectors.toList()))
-        .values()
-        .forEach(ofOneHost -> report.addProblem(upcomingFailover(ofOneHost, all, cluster)));
     cluster.ifPresent(it -> reportHosts(it, rows.guests(), report));
+    cluster.ifPresent(it -> reportAbsences(it, all, report));
     scheduler.problems().forEach(it -> report.addProblem(problemOf(it, ports.settings().store())));
     refusals.forEach(report::addProblem);
     outlook.stream()
         .flatMap(it -> forecasts(it, cluster, guests).stream())
-        .filter(it -> !isOutage || it.kind() != ProblemKind.HOST_LOSS_NOT_COVERED)
+        .filter(
+            it -> !ports.cluster().isInOutage() || it.kind() != ProblemKind.HOST_LOSS_NOT_COVERED)
         .forEach(report::addProblem);
   }
 
@@ -329,23 +328,6 @@ public final class ClusterOverview {
         || decision.reason() == GuestReason.STARTING
         || decision.state() == GuestState.MIGRATING
         || decision.state() == GuestState.MOVING_COLD;
-  }
-
-  private static GuestScheduler.Status inOutage(GuestScheduler.Status guest) {
-    return new GuestScheduler.Status(guest.record(), inOutage(guest.decision()), guest.hasHa());
-  }
-
-  /** Shows a decision that rests on missed heartbeats alone as if the store could not be read. */
-  static Decision inOutage(Decision decision) {
-    boolean isByHeartbeats =
-        switch (decision.reason()) {
-          case HOST_UNRESPONSIVE, HOST_UNRESPONSIVE_WITH_OBSTACLE, NOT_FENCED ->
-              decision.downtime().isEmpty();
-          default -> false;
-        };
-    return isByHeartbeats
-        ? Decision.of(GuestState.UNKNOWN, GuestReason.CLUSTER_UNREADABLE)
-        : decision;
   }
 
   /**
@@ -409,21 +391,15 @@ public final class ClusterOverview {
     Optional<String> obstacle = cluster.flatMap(it -> it.forecast().obstacle(record.uuid()));
     Guest.Ha ha =
         !status.hasHa() ? Guest.Ha.OFF : obstacle.isPresent() ? Guest.Ha.BLOCKED : Guest.Ha.ON;
-    // Until the former host id has missed its renewals, the controller takes the guest for running.
-    boolean wasReset = isFromFormerHostId(record, cluster);
     boolean seemsToRun =
         stateInReport(decision.state()).filter(ClusterOverview::runsOrIsPaused).isPresent();
-    String reason =
-        wasReset && (seemsToRun || decision.reason() == GuestReason.HOST_UNRESPONSIVE)
-            ? "its host " + WAS_RESET
-            : decision.message(ports.daemon()::shown);
+    String reason = decision.message(ports.daemon()::shown);
     Optional<String> move =
-        scheduler
-            .destinationOf(record.uuid())
-            .or(() -> cluster.flatMap(it -> it.facts().destinationOf(record)))
+        cluster
+            .flatMap(it -> it.facts().destinationOf(record))
             .filter(host -> seemsToRun && !host.equalsIgnoreCase(record.run().host()))
             .map("it is being moved to host "::concat);
-    return stateInReport(wasReset && seemsToRun ? GuestState.UNKNOWN : decision.state())
+    return stateInReport(decision.state())
         .map(
             state ->
                 new Guest(
@@ -439,28 +415,7 @@ public final class ClusterOverview {
                     Optional.empty(),
                     Optional.of(record.guest().memory()).filter(it -> it > 0),
                     Optional.of(record.run().since().truncatedTo(ChronoUnit.SECONDS))
-                        .filter(_ -> seemsToRun && !wasReset)));
-  }
-
-  /**
-   * Whether a guest was started under a host id that its host has abandoned without a release, as a
-   * virtual machine does after a power cut. If that host id is still renewed, the machine runs
-   * twice, and so the guest does run.
-   */
-  private static boolean isFromFormerHostId(GuestRecord record, Optional<ClusterSnapshot> cluster) {
-    if (cluster.isEmpty() || record.run().end() != End.NONE) {
-      return false;
-    }
-    MembershipView hosts = cluster.get().hosts();
-    Liveness former = hosts.liveness(record.run().member());
-    Optional<Member> present =
-        cluster.get().facts().offerOf(record.run().machine()).map(Offer::member);
-    return former != Liveness.ALIVE
-        && !former.isGone()
-        && present
-            .filter(it -> it.hostId() != record.run().member().hostId())
-            .filter(it -> hosts.liveness(it) == Liveness.ALIVE)
-            .isPresent();
+                        .filter(_ -> seemsToRun)));
   }
 
   /**
@@ -528,12 +483,111 @@ public final class ClusterOverview {
         ports.daemon().obstacle().or(() -> outlook.flatMap(FailoverOutlook::diskFault));
     unfitHosts(facts.liveOffers(), ports.settings().machine(), own)
         .forEach(it -> report.addProblem(it.noticeIf(away.contains(it.get(Field.HOST)))));
-    for (Offer host : offline(cluster)) {
-      report.addOfflineHost(new Report.OfflineHost(host.host(), lastSeen(host)));
-      if (!facts.policyOf(host.machine()).drained()) {
-        report.addProblem(problemOf(host).noticeIf(isRebooting(host, cluster)));
+  }
+
+  /**
+   * Reports each absent host. Of a host that was reinstalled, only the last installation counts.
+   */
+  private void reportAbsences(
+      ClusterSnapshot cluster, List<GuestScheduler.Status> all, Report.Builder report) {
+    MembershipView hosts = cluster.hosts();
+    Map<String, Offer> offers = new TreeMap<>();
+    cluster.facts().offers().stream()
+        .sorted(
+            Comparator.comparing((Offer it) -> !hosts.liveness(it.member()).isGone())
+                .thenComparing(it -> hosts.liveness(it.member()).isLive())
+                .thenComparing(Offer::at))
+        .forEach(it -> offers.put(it.host(), it));
+    // A host that has lost its key is back without a new offer.
+    Set<String> present =
+        outlook.stream()
+            .flatMap(it -> it.problems().stream())
+            .filter(it -> it.kind() == ProblemKind.HOST_WITHOUT_HA)
+            .map(Problem::subject)
+            .collect(Collectors.toCollection(HashSet::new));
+    present.add(ports.settings().name());
+    Set<String> absent = new HashSet<>();
+    for (Offer host : offers.values()) {
+      Optional<Absence.Kind> kind = absenceBy(hosts.liveness(host.member()));
+      if (kind.isPresent() && !present.contains(host.host())) {
+        absent.add(host.host());
+        report.addAbsence(
+            absence(host.host(), host.member(), kind.get(), lastSeen(host), cluster, all));
+        if (kind.get() != Absence.Kind.UNRESPONSIVE
+            && !cluster.facts().policyOf(host.machine()).drained()) {
+          report.addProblem(
+              ProblemKind.HOST_OFFLINE
+                  .ofHost(host.host())
+                  .with(Field.SINCE, lastSeen(host))
+                  .noticeIf(isRebooting(host, cluster)));
+        }
       }
     }
+    for (GuestScheduler.Status guest : all) {
+      GuestRecord.Run run = guest.record().run();
+      Optional<Absence.Kind> kind = absenceBy(hosts.liveness(run.member()));
+      boolean waits =
+          guest.decision().reason() == GuestReason.HOST_WAS_RESET
+              || (kind.isPresent()
+                  && Set.of(GuestState.FAILING_OVER, GuestState.WAITING_FOR_FENCING)
+                      .contains(guest.decision().state()));
+      if (run.end() == End.NONE && waits && absent.add(run.host())) {
+        boolean isBack = offers.containsKey(run.host()) || present.contains(run.host());
+        report.addAbsence(
+            absence(
+                run.host(),
+                run.member(),
+                isBack ? Absence.Kind.REJOINED : kind.orElse(Absence.Kind.UNRESPONSIVE),
+                run.since(),
+                cluster,
+                all));
+      }
+    }
+  }
+
+  private static Optional<Absence.Kind> absenceBy(Liveness liveness) {
+    return switch (liveness) {
+      case ALIVE, UNKNOWN, LATE -> Optional.empty();
+      case UNRESPONSIVE -> Optional.of(Absence.Kind.UNRESPONSIVE);
+      case DEAD, FENCED -> Optional.of(Absence.Kind.DOWN);
+      case LEFT, REPLACED -> Optional.of(Absence.Kind.OFFLINE);
+    };
+  }
+
+  private Absence absence(
+      String host,
+      Member member,
+      Absence.Kind kind,
+      Instant lastSeen,
+      ClusterSnapshot cluster,
+      List<GuestScheduler.Status> all) {
+    long resetTakes = Duration.ofSeconds(ports.daemon().fireTimeout()).toNanos();
+    Long freeAt = cluster.freeAt().get(member);
+    boolean hasLostLeases =
+        cluster.hosts().liveness(member).isGone()
+            || (freeAt != null && ports.nanos() - (freeAt - resetTakes) >= 0);
+    List<GuestRecord> leaving =
+        all.stream()
+            .filter(
+                it ->
+                    it.decision().failoverAt().isPresent() && it.record().run().host().equals(host))
+            .map(GuestScheduler.Status::record)
+            .toList();
+    List<String> targets =
+        leaving.isEmpty()
+            ? List.of()
+            : new Placement(cluster.facts())
+                .of(leaving).stream().flatMap(it -> it.target().stream()).map(Offer::host).toList();
+    return new Absence(
+        host,
+        member,
+        kind,
+        lastSeen,
+        ports.cluster().lastHeartbeat(member).map(it -> it.truncatedTo(ChronoUnit.SECONDS)),
+        hasLostLeases,
+        targets.size() < leaving.size()
+            ? List.of()
+            : targets.stream().distinct().sorted().toList());
   }
 
   /** Returns the notice of a drain, which names the guests that still run on that host. */
@@ -545,51 +599,6 @@ public final class ClusterOverview {
     return staying.isEmpty()
         ? drain
         : drain.because(staying.describe("still runs", "still run") + " there");
-  }
-
-  /** Returns the problem of a host whose guests are going to fail over at a known time. */
-  private static Problem upcomingFailover(
-      List<Guest> ofOneHost, List<GuestScheduler.Status> all, Optional<ClusterSnapshot> cluster) {
-    Guest first = ofOneHost.getFirst();
-    List<GuestRecord> leaving =
-        all.stream()
-            .filter(it -> it.decision().failoverAt().isPresent())
-            .map(GuestScheduler.Status::record)
-            .filter(it -> it.run().host().equals(first.host()))
-            .toList();
-    Problem failover =
-        ProblemKind.FAILOVER_COMING
-            .ofHost(first.host())
-            .with(Field.HOLDER, GuestText.names(ofOneHost).describe())
-            .with(Field.UNTIL, first.failoverAt().orElseThrow())
-            .because(
-                first.state() == Guest.State.WAITING_FOR_HOST ? "was shut down" : "is unresponsive")
-            .noticeIf(
-                ofOneHost.stream().allMatch(it -> it.state() == Guest.State.WAITING_FOR_HOST));
-    for (GuestRecord guest : leaving) {
-      if (isFromFormerHostId(guest, cluster)) {
-        String remedy = "if no other copy of that machine runs: leasehold fenced ";
-        failover =
-            failover.because(WAS_RESET).with(Field.REMEDY, remedy + guest.run().member().hostId());
-      }
-    }
-    return cluster.isEmpty() ? failover : withDestinations(failover, leaving, cluster.get());
-  }
-
-  /**
-   * Names the hosts to which a failover would bring the guests now, if each guest has such a host.
-   */
-  private static Problem withDestinations(
-      Problem failover, List<GuestRecord> leaving, ClusterSnapshot cluster) {
-    List<Placement.Choice> choices = new Placement(cluster.facts()).of(leaving);
-    List<String> hosts =
-        choices.stream().flatMap(it -> it.target().stream()).map(Offer::host).toList();
-    return hosts.isEmpty() || hosts.size() < leaving.size()
-        ? failover
-        : failover.with(
-            Field.DESTINATION,
-            Placement.listed(hosts.stream().distinct().sorted().toList())
-                .replaceFirst(", ([^ ]+)$", " and $1"));
   }
 
   private Instant lastSeen(Offer host) {
@@ -618,12 +627,8 @@ public final class ClusterOverview {
     return ProblemKind.HOST_UNFIT.ofHost(host).because(obstacle.message());
   }
 
-  private Problem problemOf(Offer host) {
-    return ProblemKind.HOST_OFFLINE.ofHost(host.host()).with(Field.SINCE, lastSeen(host));
-  }
-
   /** Returns the problem of a guest that should run, and is down. */
-  static Problem down(GuestRecord lost, String cause) {
+  public static Problem down(GuestRecord lost, String cause) {
     End end = lost.run().end();
     Problem problem =
         ProblemKind.GUEST_DOWN

@@ -5,13 +5,11 @@ import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.ParsedFiles;
 import dev.leasehold.cluster.config.RestartPolicy;
-import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.daemon.command.ConfiguredCommand;
-import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.ha.host.HostFitness;
 import dev.leasehold.ha.ports.GuestEvent;
@@ -142,26 +140,12 @@ final class DaemonSite implements Ports.DaemonPort {
 
   @Override
   public void report(GuestEvent event) {
-    report(event, context);
-  }
-
-  /** Adds the event of a guest to the daemon's events. */
-  static void report(GuestEvent event, DaemonContext context) {
-    EventName name =
-        switch (event.kind()) {
-          case CRASHED -> EventName.GUEST_CRASHED;
-          case RESTARTED -> EventName.GUEST_RESTARTED;
-          case MOVED -> EventName.GUEST_MOVED;
-          case AUTOSTART_SKIPPED -> EventName.AUTOSTART_SKIPPED;
-        };
-    context.events().add(name, DaemonContext.STORE, event.facts(), event.message());
+    context.events().add(event);
   }
 
   @Override
   public void reportDown(GuestRecord lost, String cause) {
-    context
-        .problems()
-        .beginOrRestate(ClusterOverview.down(lost, cause).with(Problem.Field.BLOCKED, true));
+    context.problems().beginOrRestate(ClusterOverview.down(lost, cause));
   }
 
   @Override

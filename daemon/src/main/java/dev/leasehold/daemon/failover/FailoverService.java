@@ -216,6 +216,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
     ClusterOverview shown =
         new ClusterOverview(context.manager(), ports, scheduler, Optional.of(outlook));
     overview = Optional.of(shown);
+    context.events().incidents().takeTurnsWith(shown::peers);
     LibvirtGuestList list =
         new LibvirtGuestList(
             ConfigFiles.LIBVIRT.resolve("qemu"), ConfigFiles.RUNNING_GUESTS, config.localDisks());
@@ -268,7 +269,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
   private void readCluster(GuestScheduler scheduler, ClusterOverview shown) throws IOException {
     Optional<FailoverFacts> before = scheduler.lastSnapshot().map(ClusterSnapshot::facts);
     scheduler.readCluster();
-    shown.peers().ifPresent(context.events().incidents()::setPeers);
+
     scheduler
         .lastSnapshot()
         .filter(now -> before.filter(now.facts()::hasSameGuestsAndPolicies).isEmpty())
@@ -581,12 +582,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
 
   @Override
   public boolean mayPersist(Problem problem, Report report) {
-    // These problems are found without records, and so also while failover does not work.
-    if (problem.kind() == ProblemKind.HOST_SILENT || problem.kind() == ProblemKind.FENCE_FAILED) {
-      return report.offline().stream().anyMatch(it -> it.name().equals(problem.subject()));
-    }
-    return problem.kind().isOfCluster()
-        && overview.map(it -> it.mayPersist(problem, report)).orElse(true);
+    return overview.filter(it -> it.mayPersist(problem, report)).isPresent();
   }
 
   /**

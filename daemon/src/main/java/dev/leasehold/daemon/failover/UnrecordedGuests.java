@@ -141,7 +141,7 @@ final class UnrecordedGuests {
 
   /**
    * The rows of all guests, and a problem for each unrecorded guest whose host is unresponsive or
-   * dead.
+   * dead, or has come back without it.
    */
   record Rows(List<Guest> guests, List<Problem> problems) {}
 
@@ -163,12 +163,16 @@ final class UnrecordedGuests {
       if (guests.add(guest.uuid() + guest.name())
           && (isNewName || guest.hasProcess() || guest.localDisk().isPresent())) {
         rows.add(next.row());
-        if (guest.hasProcess() && next.host().hasFailed()) {
-          problems.add(
+        if (guest.activity() == Activity.LOST || (guest.hasProcess() && next.host().hasFailed())) {
+          Problem down =
               ProblemKind.GUEST_DOWN
                   .ofGuest(guest.name())
                   .with(Field.HOST, next.host().host())
-                  .because(next.row().cause()));
+                  .because(next.row().cause());
+          problems.add(
+              guest.hasProcess()
+                  ? down
+                  : down.with(Field.END, "exited").withSeverity(Problem.Severity.WARNING));
         }
       }
     }

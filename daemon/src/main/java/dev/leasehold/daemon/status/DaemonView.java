@@ -24,11 +24,9 @@ import dev.leasehold.report.hostdaemon.DaemonHeld;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSighting;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
-import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.verdict.DaemonStanding;
 import dev.leasehold.report.verdict.ProblemList;
-import dev.leasehold.report.verdict.RecordedGuests;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.report.verdict.StopOutcomes;
 import java.nio.file.Path;
@@ -203,7 +201,7 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
 
   /**
    * Gathers all that is wrong now, the most urgent first: what the services report, and what
-   * follows from the state of the lockspaces, the watchdog and the other hosts. No I/O.
+   * follows from the state of the lockspaces and the watchdog. No I/O.
    *
    * @param raw the report of the services, before its problems are tracked
    */
@@ -214,12 +212,6 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
     if (raw.stores().isEmpty()) {
       // The clients of such a daemon decide which lockspaces it joins, and when.
       found.removeIf(it -> it.kind() == ProblemKind.NOT_READY);
-    }
-    // While this host cannot renew, every other host seems unresponsive.
-    if (standing.disks().here().filter(it -> it.health() == Health.WELL).isPresent()) {
-      found.addAll(
-          new RecordedGuests(Optional.of(raw))
-              .ofGoneHosts(() -> inStore(state).map(this::hosts).orElse(List.of())));
     }
     return ProblemList.merge(raw.problems(), found);
   }

@@ -10,11 +10,6 @@ import { Pager, button, clock, count, icon, note, prose, tag } from "./widgets.j
 const TONES = { ok: "ok", notice: "info", warning: "warn", critical: "bad", unknown: "none" };
 const MAX_CONSEQUENCES = 8;
 
-/** A message names a command in double quotes, or after a colon and up to the end of the clause. */
-const PROGRAM = String.raw`(?:leasehold|virsh|systemctl|journalctl|modprobe|reboot(?= -)|chown|chmod|kill(?= -))`;
-const CALL = String.raw`${PROGRAM}(?: (?:'[^']*'|\\'|[^\s,;()'".\\]|\.(?=\S))+)+`;
-const COMMAND = new RegExp(String.raw`"(${CALL})"|(?<=: )(${CALL}(?:(?:;| &&) ${CALL})*)(?=$|[,;.)])`);
-
 const openPager = new Pager(5, "incidents");
 const endedPager = new Pager(3, "ended incidents");
 
@@ -26,7 +21,10 @@ const command = text => el("span", { class: "command" }, el("code", {}, text),
   navigator.clipboard && button("copy", "Copy", () => navigator.clipboard.writeText(printable(text)),
     { class: "link", "aria-label": `Copy ${printable(text)}` }));
 
-const withCommands = text => text.split(COMMAND).map((part, index) => part && (index % 3 ? command : prose)(part));
+/** Only the daemon's member "command" is offered for copying. Any other text may be forged. */
+const remedyLine = ({ advice, precondition, command: line }) =>
+  el("p", { class: "remedy" },
+    prose([advice, precondition && `if ${precondition}`].filter(Boolean).join("; ")), line && [": ", command(line)]);
 
 /** Returns the buttons that remedy a problem, or that mute it. */
 function buttons(problem, { hosts, guests }, isOld) {
@@ -35,31 +33,32 @@ function buttons(problem, { hosts, guests }, isOld) {
   const guest = problem.kind === "guest_down"
     && guests.find(it => it.name === problem.guest && it.state === "failed")?.sealed;
   return el("div", { class: "actions", "data-key": `${problem.kind} ${problem.mute_subject} ${problem.guest} ${problem.host}` },
-    problem.kind === "fencing_needed" && host?.awaits_fencing
-      && button("fence", "Confirm fence", () => confirmFence(host), { class: "danger" }),
     problem.kind === "host_drained" && host?.alive && button("end-drain", "End drain", () => endDrain(host)),
     guest && button("start", "Start", () => start(guest, openHosts(hosts))),
     "mute_subject" in problem
       && button("mute", problem.muted ? "Unmute" : "Mute", () => mute(problem), { class: "plain" }));
 }
 
-function openIncident({ id, level, summary, action, since, problems }, view, isOld) {
+function openIncident({ id, type, level, summary, remedy, since, problems }, view, isOld) {
   const [cause, ...consequences] = problems;
   const muted = problem => problem?.muted && [tag("none", "muted"), " "];
   const consequence = problem =>
-    el("li", {}, el("p", {}, muted(problem), withCommands(problem.words)), buttons(problem, view, isOld));
+    el("li", {}, el("p", {}, muted(problem), prose(problem.words)), buttons(problem, view, isOld));
   const hidden = consequences.length - MAX_CONSEQUENCES;
+  const absent = type === "host_absent" && view.hosts.find(host => id === `host ${host.key}`)?.sealed;
   return el("li", { class: "incident", "data-key": id },
     icon(TONES[level]),
     el("div", {},
       // The verdict may have quoted the summary already.
-      el("p", {}, muted(cause), !(since && view.status.verdict.words.includes(summary)) && [withCommands(summary), " "],
+      el("p", {}, muted(cause), !(since && view.status.verdict.words.includes(summary)) && [prose(summary), " "],
         since && el("span", { class: "soft small whole" }, `since ${clock(since, view.status)}`)),
-      (action || id.startsWith("host ")) && el("p", { class: "remedy" }, withCommands(action ?? "nothing at present"))),
-    cause && buttons(cause, view, isOld),
+      remedy && remedyLine(remedy)),
+    isAdmin() && !isOld && absent?.awaits_fencing
+      ? el("div", { class: "actions" }, button("fence", "Confirm fence", () => confirmFence(absent), { class: "danger" }))
+      : cause && buttons(cause, view, isOld),
     consequences.length && el("ul", { class: "consequences" },
       consequences.slice(0, MAX_CONSEQUENCES).map(consequence),
-      hidden > 0 && el("li", {}, withCommands(`${count(hidden, "further problem")}: leasehold status --all`))));
+      hidden > 0 && el("li", {}, `${count(hidden, "further problem")}: `, command("leasehold status --all"))));
 }
 
 const endedIncident = ({ id, summary, since, ended }, status) =>
@@ -77,7 +76,7 @@ export function drawVerdict(view, isOld) {
   byId("summary").className = `card ${tone}`;
   draw(byId("verdict"), icon(tone),
     el("div", {}, el("h2", { class: !view.hosts.some(host => heading.startsWith(`${host.name} `)) && "sentence" },
-      isOld && "Last known: ", prose(heading)), rest && el("p", {}, withCommands(rest))));
+      isOld && "Last known: ", prose(heading)), rest && el("p", {}, prose(rest))));
 
   const [open, openPages] = openPager.split(incidents.filter(it => !it.ended));
   draw(byId("incidents"),

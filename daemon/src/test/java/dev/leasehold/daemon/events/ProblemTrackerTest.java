@@ -107,33 +107,6 @@ class ProblemTrackerTest implements Clock {
   }
 
   @Test
-  void aFurtherGuestWithoutCoverIsNotifiedIfThatLasts() {
-    Problem one = ProblemKind.HOST_LOSS_NOT_COVERED.problem().with(Field.VALUE, 1);
-    Problem two = one.with(Field.VALUE, 2);
-    poll(100, one);
-    poll(20, two);
-    poll(100, one);
-    assertThat(notified()).hasSize(1);
-    poll(100, two);
-    tracker = newDaemon();
-    poll(100, two);
-    poll(100, one);
-    assertThat(notified()).containsExactly("warning", "warning");
-  }
-
-  @Test
-  void coverThatIsLostDuringARestartOrAfterARepairIsNotified() {
-    Problem one = ProblemKind.HOST_LOSS_NOT_COVERED.problem().with(Field.VALUE, 1);
-    poll(100, one);
-    tracker = newDaemon();
-    poll(100, one.with(Field.VALUE, 5));
-    assertThat(notified()).hasSize(2);
-    poll(3600, one);
-    poll(100, one.with(Field.VALUE, 4));
-    assertThat(notified()).hasSize(3);
-  }
-
-  @Test
   void aLateLeaseOfAGuestIsNotifiedOnlyAfterTheSetUp() {
     EventLog events = new EventLog(this, (_, _) -> {});
     events.guestProtected("web1", "has it now");

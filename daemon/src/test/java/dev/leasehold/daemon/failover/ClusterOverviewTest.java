@@ -9,9 +9,6 @@ import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.Verdicts;
-import dev.leasehold.ha.rules.Decision;
-import dev.leasehold.ha.rules.GuestReason;
-import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Member;
 import java.time.Duration;
 import java.time.Instant;
@@ -44,18 +41,6 @@ class ClusterOverviewTest {
         .isTrue();
     assertThat(ClusterOverview.isRebooting(Liveness.LEFT, wait, day, wait)).isFalse();
     assertThat(ClusterOverview.isRebooting(Liveness.DEAD, minute, minute, wait)).isFalse();
-  }
-
-  @Test
-  void anOutageAnnouncesNeitherFailoverNorFencingButKeepsAFailure() {
-    Decision unknown = Decision.of(GuestState.UNKNOWN, GuestReason.CLUSTER_UNREADABLE);
-    Decision coming = Decision.of(GuestState.FAILING_OVER, GuestReason.HOST_UNRESPONSIVE);
-    Decision unfenced = Decision.of(GuestState.WAITING_FOR_FENCING, GuestReason.NOT_FENCED);
-    Decision failed = Decision.of(GuestState.FAILED, GuestReason.LOST_WITHOUT_HA);
-
-    assertThat(ClusterOverview.inOutage(coming)).isEqualTo(unknown);
-    assertThat(ClusterOverview.inOutage(unfenced)).isEqualTo(unknown);
-    assertThat(ClusterOverview.inOutage(failed)).isEqualTo(failed);
   }
 
   private static Offer unfitOffer(int id) {

@@ -123,7 +123,8 @@ class StatusPageLayoutTest {
     state.withObject("/hosts/5").put("name", HOSTILE);
     state.withObject("/page/events/0").put("words", HOSTILE);
     state.withObject("/verdict").put("words", HOSTILE);
-    state.withObject("/incidents/0").put("summary", HOSTILE).put("action", HOSTILE);
+    state.withObject("/incidents/0").put("summary", HOSTILE);
+    state.withObject("/incidents/0/remedy").put("advice", HOSTILE).put("command", HOSTILE);
     state.withObject("/incidents/0/problems/0").put("mute_subject", HOSTILE);
     open();
     type("#guest-filter", "<img");
@@ -264,10 +265,13 @@ class StatusPageLayoutTest {
   }
 
   @Test
-  void eachRemedyIsAButtonOrACommand() throws Exception {
+  void eachRemedyIsAButtonOrACommandAndNoOtherTextIsOfferedForCopying() throws Exception {
+    String forged = "kvm2 is damaged: systemctl enable --now /mnt/share/f.service; it is down";
+    state.withObject("/verdict").put("words", forged);
+    state.withObject("/incidents/0").put("summary", forged + " again");
     open();
-    assertThat(browser.value(all("#incidents code", "textContent")))
-        .isEqualTo("leasehold retire 'kvm 9',leasehold why web-shop-7");
+    assertThat(browser.value(all("#summary code, #incidents code", "textContent")))
+        .isEqualTo("leasehold retire 'kvm 9'");
 
     click(".consequences [data-action=start]");
     confirm();
@@ -393,7 +397,7 @@ class StatusPageLayoutTest {
          "verdict": {"level": "critical", "words": "guest web-shop-7 is DOWN: NOTE"},
          "incidents": [
           {"id": "host kvm 9", "level": "critical", "summary": "kvm 9 is down",
-           "action": "bring it back, or if it is gone for good: leasehold retire 'kvm 9'",
+           "remedy": {"advice": "bring it back", "precondition": "it is gone for good", "command": "leasehold retire 'kvm 9'"},
            "since": "2026-11-22T11:00:00Z", "problems": [
             {"kind": "host_offline", "host": "kvm 9", "mute_subject": "kvm 9", "words": "it is offline"},
             {"kind": "guest_down", "guest": "web-shop-7", "words": "NOTE; see \\"leasehold why web-shop-7\\""}]},

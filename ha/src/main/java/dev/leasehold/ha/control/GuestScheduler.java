@@ -17,10 +17,10 @@ import dev.leasehold.ha.ports.StoreLoss;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.Policy;
 import dev.leasehold.ha.recorder.ClusterReader;
 import dev.leasehold.ha.recorder.PackingSlots;
-import dev.leasehold.ha.rules.Attempt;
 import dev.leasehold.ha.rules.ClusterSnapshot;
 import dev.leasehold.ha.rules.Decision;
 import dev.leasehold.ha.rules.GuestReason;
@@ -116,6 +116,7 @@ public final class GuestScheduler {
   record Circumstances(
       Optional<Member> member,
       boolean mayStart,
+      boolean isInOutage,
       List<StoreLoss> losses,
       long definitions,
       boolean hasWatchdog,
@@ -124,7 +125,11 @@ public final class GuestScheduler {
 
   /** The parts of a {@link ClusterSnapshot} that concern all guests. */
   record ClusterFacts(
-      MembershipView hosts, Map<String, Policy> policies, RestartPolicy ha, List<String> keys) {}
+      MembershipView hosts,
+      List<Member> offering,
+      Map<String, Policy> policies,
+      RestartPolicy ha,
+      List<String> keys) {}
 
   /** A guest that has a record, with the last decision about it. */
   public record Status(GuestRecord record, Decision decision, boolean hasHa) {
@@ -142,7 +147,7 @@ public final class GuestScheduler {
           record.run().end().isMaintenance() ? rebootWait.plus(PLANNED_START).toNanos() : 0;
       return decision.isDown()
           || switch (decision.state()) {
-            case FAILED -> hasHa;
+            case FAILED -> true;
             case PAUSED -> hasHa && decision.reason() == GuestReason.HALTED;
             case FAILING_OVER, WAITING_FOR_FENCING ->
                 decision
@@ -243,6 +248,7 @@ public final class GuestScheduler {
         ports.starts().canCallLibvirt(),
         isRetired,
         ports.starts().hasLibvirtAnswered(),
+        ports.cluster().isInOutage(),
         ports.daemon().losses(),
         ports.cluster().extended(Duration.ZERO, Work.TRANSFERS_IN_STEP));
   }
@@ -445,12 +451,19 @@ public final class GuestScheduler {
         new Circumstances(
             host.member(),
             host.mayStart(),
+            host.isInOutage(),
             host.losses(),
             definitions,
             ports.daemon().hasWatchdog(),
             ports.processes().halts(),
             snapshot.map(
-                it -> new ClusterFacts(it.hosts(), it.facts().policies(), it.ha(), it.keys())));
+                it ->
+                    new ClusterFacts(
+                        it.hosts(),
+                        it.facts().offers().stream().map(GuestStore.Offer::member).toList(),
+                        it.facts().policies(),
+                        it.ha(),
+                        it.keys())));
     if (!circumstances.equals(Optional.of(now))) {
       circumstances = Optional.of(now);
       controllers.values().forEach(GuestController::markDirty);
@@ -636,14 +649,6 @@ public final class GuestScheduler {
     return controllers.values().stream()
         .filter(it -> it.decision().map(Decision::state).filter(states::contains).isPresent())
         .map(GuestController::name)
-        .findFirst();
-  }
-
-  /** Returns the host to which this host is moving a guest now, even if no record says so. */
-  public Optional<String> destinationOf(UUID guest) {
-    return book.ordersOf(guest).stream()
-        .filter(it -> it.hasFate(Attempt.Fate.UNDER_WAY))
-        .map(it -> it.attempt().orElseThrow().host())
         .findFirst();
   }
 

@@ -2,9 +2,13 @@
 package dev.leasehold.ha.ports;
 
 import dev.leasehold.ha.record.GuestRecord;
+import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Something that has happened to a guest (docs/guide/troubleshooting.md).
@@ -32,9 +36,23 @@ public record GuestEvent(Kind kind, Map<String, Object> facts, String message) {
         kind, new TreeMap<>(Map.of("guest", name, "uuid", guest.toString())), message);
   }
 
-  /** Returns an event about a guest that was lost. */
-  public static GuestEvent ofLost(Kind kind, GuestRecord lost, String message) {
-    return of(kind, lost.uuid(), lost.guest().name(), message).with("lost_with", lost.run().host());
+  /**
+   * Returns the event of a restart.
+   *
+   * @param end how the former run has ended
+   * @param lacks what the guest had in that run, and has not got now
+   */
+  public static GuestEvent ofRestart(
+      GuestRecord lost, GuestRecord.End end, String message, List<String> lacks) {
+    String text =
+        Stream.concat(Stream.of(message), lacks.stream()).collect(Collectors.joining("; "));
+    GuestEvent event =
+        of(Kind.RESTARTED, lost.uuid(), lost.guest().name(), text)
+            .with("lost_with", lost.run().host())
+            .with("host_id", lost.run().member().hostId())
+            .with("generation", lost.run().member().generation())
+            .with("end", end.name().toLowerCase(Locale.ROOT));
+    return lacks.isEmpty() ? event : event.with("note", String.join("; ", lacks));
   }
 
   /** Returns this event with a further fact. */

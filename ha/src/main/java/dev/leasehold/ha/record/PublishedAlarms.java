@@ -7,28 +7,39 @@ import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.StoredTime;
+import dev.leasehold.lease.Member;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
  * The part of a {@link Bulletin} with which the hosts show the same problems, and send each message
- * only once (docs/decisions/0125-one-incident-one-message.md). Immutable.
+ * only once (docs/decisions/0137-incidents-and-their-messages.md). Immutable.
  *
- * @param problems those that only the publishing host can find. A problem that seems to be over,
- *     but may come back, is published as a notice
- * @param canNotify whether the host has a {@code notify_command}
- * @param messages the last message of each incident that the host knows of
+ * @param problems those that only the publishing host can find
+ * @param open the ids of the incidents whose end this host has not seen yet
+ * @param canNotify whether the host can send messages
+ * @param messages the last message of each incident that some host has delivered
+ * @param restarts the restarts that this host has made in the last day, the latest first
  */
-public record PublishedAlarms(List<Problem> problems, boolean canNotify, List<Message> messages) {
+public record PublishedAlarms(
+    List<Problem> problems,
+    List<String> open,
+    boolean canNotify,
+    List<Message> messages,
+    List<Restart> restarts) {
   /** The part of a host that has published nothing. */
-  public static final PublishedAlarms NONE = new PublishedAlarms(List.of(), false, List.of());
+  public static final PublishedAlarms NONE =
+      new PublishedAlarms(List.of(), List.of(), false, List.of(), List.of());
 
-  /** The most problems, and the most messages, in one offer. */
+  /** The most items of each list in one offer. */
   private static final int MAX_ITEMS = 60;
 
   private static final int MAX_TEXT = 2000;
@@ -36,52 +47,131 @@ public record PublishedAlarms(List<Problem> problems, boolean canNotify, List<Me
   /** Copies the lists, without the items that do not fit into an offer. */
   public PublishedAlarms {
     problems = problems.stream().limit(MAX_ITEMS).toList();
+    open = open.stream().limit(MAX_ITEMS).toList();
     messages = messages.stream().limit(MAX_ITEMS).toList();
+    restarts = restarts.stream().limit(MAX_ITEMS).toList();
   }
 
   /**
    * A message about an incident.
    *
-   * @param id the id of the incident
-   * @param step rises with each message of one incident, and is {@link #OVER} for its end
+   * @param serial rises with each message of this id, and so orders messages without a clock
    * @param since when the incident began
-   * @param at when the incident reached that step
-   * @param isDelivered whether the {@code notify_command} of some host has taken the message
-   * @param summary what has happened; empty unless the incident is over
+   * @param cause the kind and the subject of the incident's chief problem
+   * @param finders the hosts that alone can see the end of the incident; empty if any host can
+   * @param told the checksums of the facts that this message and the earlier ones have told
    */
   public record Message(
-      String id, int step, Instant since, Instant at, boolean isDelivered, String summary) {
-    /** The step of the last message. */
-    public static final int OVER = Integer.MAX_VALUE;
-
-    /** Whether this message tells of the end of its incident. */
-    public boolean isEnd() {
-      return step == OVER;
+      String id,
+      long serial,
+      boolean isEnd,
+      Instant since,
+      Instant at,
+      Problem cause,
+      List<String> finders,
+      List<String> told,
+      String text) {
+    /** Returns the later of two messages with one id, or their sum if neither follows the other. */
+    public Message merge(Message other) {
+      int order =
+          Comparator.comparingLong(Message::serial)
+              .thenComparing(Message::isEnd)
+              .compare(this, other);
+      if (order != 0) {
+        return order > 0 ? this : other;
+      }
+      Message first =
+          Comparator.comparing(Message::at).thenComparing(Message::text).compare(this, other) <= 0
+              ? this
+              : other;
+      return new Message(
+          id,
+          serial,
+          isEnd,
+          first.since,
+          first.at,
+          first.cause,
+          union(finders, other.finders),
+          union(told, other.told),
+          first.text);
     }
 
-    /** Returns this message as one that was delivered. */
-    public Message delivered() {
-      return new Message(id, step, since, at, true, summary);
+    private static List<String> union(List<String> some, List<String> others) {
+      return Stream.concat(some.stream(), others.stream()).distinct().sorted().toList();
     }
 
     private Fields fields() {
       return new Fields()
           .put("id", id)
-          .put("step", step)
+          .put("serial", serial)
+          .put("end", isEnd)
           .put("since", since)
           .put("at", at)
-          .put("delivered", isDelivered)
-          .put("summary", cut(summary));
+          .putItems("cause", List.of(fieldsOf(cause)))
+          .putAll("finder", finders)
+          .putAll("told", told)
+          .put("text", cut(text));
     }
 
-    private static Message in(Fields message) throws DamagedRecordException {
+    private static Message in(Fields item) throws DamagedRecordException {
+      List<Fields> cause = item.items("cause");
+      if (cause.isEmpty()) {
+        throw new DamagedRecordException("a message has no cause");
+      }
       return new Message(
-          message.text("id"),
-          message.get("step", Integer::parseInt),
-          message.get("since", StoredTime::parse),
-          message.get("at", StoredTime::parse),
-          message.get("delivered", Boolean::parseBoolean),
-          message.text("summary"));
+          item.text("id"),
+          item.get("serial", Long::parseLong),
+          item.get("end", Boolean::parseBoolean),
+          item.get("since", StoredTime::parse),
+          item.get("at", StoredTime::parse),
+          problemIn(cause.getFirst()),
+          item.all("finder"),
+          item.all("told"),
+          item.text("text"));
+    }
+  }
+
+  /**
+   * A restart of a guest, as the host that has made it has recorded it.
+   *
+   * @param incident the id of the incident whose messages tell of this restart
+   * @param host the host on which the guest was restarted
+   * @param end how the former run has ended according to its record
+   * @param lost the delta lease under which the former run was
+   * @param silence for how long this host had seen no heartbeat of the guest's absent host
+   * @param note what the guest lacks since, in words for people; may be empty
+   */
+  public record Restart(
+      String incident,
+      String guest,
+      String host,
+      Instant at,
+      GuestRecord.End end,
+      Member lost,
+      Optional<Duration> silence,
+      String note) {
+    private Fields fields() {
+      return new Fields()
+          .put("incident", incident)
+          .put("guest", guest)
+          .put("host", host)
+          .put("at", at)
+          .put("end", end)
+          .put("lost", RecordFormat.text(lost))
+          .putAll("silence", silence.map(Duration::toSeconds).stream().toList())
+          .put("note", cut(note));
+    }
+
+    private static Restart in(Fields item) throws DamagedRecordException {
+      return new Restart(
+          item.text("incident"),
+          item.text("guest"),
+          item.text("host"),
+          item.get("at", StoredTime::parse),
+          item.get("end", GuestRecord.End::valueOf),
+          item.get("lost", RecordFormat::member),
+          item.find("silence", Long::parseLong).map(Duration::ofSeconds),
+          item.text("note"));
     }
   }
 
@@ -98,16 +188,25 @@ public record PublishedAlarms(List<Problem> problems, boolean canNotify, List<Me
         problems.add(problemIn(problem));
       }
       List<Message> messages = new ArrayList<>();
-      for (Fields message : offer.items("message")) {
+      for (Fields message : offer.items("delivered")) {
         messages.add(Message.in(message));
       }
-      return new PublishedAlarms(problems, offer.find("can_notify").isPresent(), messages);
+      List<Restart> restarts = new ArrayList<>();
+      for (Fields restart : offer.items("restart")) {
+        restarts.add(Restart.in(restart));
+      }
+      return new PublishedAlarms(
+          problems,
+          offer.all("open_incident"),
+          offer.find("can_notify").isPresent(),
+          messages,
+          restarts);
     } catch (DamagedRecordException e) {
       Problem unknown =
           ProblemKind.RECORD_FAILS
               .problem()
               .because("its alarms cannot be read here: " + e.getMessage());
-      return new PublishedAlarms(List.of(unknown), false, List.of());
+      return new PublishedAlarms(List.of(unknown), List.of(), false, List.of(), List.of());
     }
   }
 
@@ -131,7 +230,9 @@ public record PublishedAlarms(List<Problem> problems, boolean canNotify, List<Me
 
   void putInto(Fields offer) {
     offer.putItems("problem", problems.stream().map(PublishedAlarms::fieldsOf).toList());
-    offer.putItems("message", messages.stream().map(Message::fields).toList());
+    offer.putAll("open_incident", open);
+    offer.putItems("delivered", messages.stream().map(Message::fields).toList());
+    offer.putItems("restart", restarts.stream().map(Restart::fields).toList());
     if (canNotify) {
       offer.put("can_notify", true);
     }

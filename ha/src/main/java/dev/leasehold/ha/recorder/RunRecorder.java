@@ -687,7 +687,9 @@ public final class RunRecorder {
     } catch (IOException e) {
       // A removal works even on a full storage. The record of an earlier run may stay, because its
       // lease versions are old, unless a failover has begun with it.
-      if (store.hasForeignKey(guest.uuid())) {
+      // A restart is refused instead, because no host would repeat it or miss a guest without a
+      // record.
+      if (store.hasForeignKey(guest.uuid()) || ledger.note().restart().isPresent()) {
         return false;
       }
       if (ledger

@@ -252,8 +252,7 @@ public record GuestMachine(GuestView view) {
       return RestartRules.lost(view, record);
     }
     if (end == End.NONE && !liveness.isGone()) {
-      Decision decision =
-          liveness == Liveness.UNRESPONSIVE ? onUnresponsiveHost(record) : onLiveHost(record);
+      Decision decision = onItsHost(record, liveness);
       return RestartRules.isWorthFencing(view, record)
           ? decision.withAction(Action.FENCE)
           : decision;
@@ -391,6 +390,31 @@ public record GuestMachine(GuestView view) {
 
   // ---- the state of the guest, by its host ----
 
+  /** The guest's host still has its leases. */
+  private Decision onItsHost(GuestRecord record, Liveness liveness) {
+    boolean wasReset = liveness != Liveness.ALIVE && hasOtherHostId(record);
+    if (liveness != Liveness.UNRESPONSIVE) {
+      return wasReset ? Decision.of(UNKNOWN, GuestReason.HOST_WAS_RESET) : onLiveHost(record);
+    }
+    // Storage that refuses this host's renewals may refuse those of the guest's host, too.
+    return view.host().isInOutage()
+        ? Decision.of(UNKNOWN, CLUSTER_UNREADABLE)
+        : onUnresponsiveHost(record, wasReset ? GuestReason.HOST_WAS_RESET : HOST_UNRESPONSIVE);
+  }
+
+  /**
+   * Whether the guest's machine is alive under another host id, as a virtual machine is after a
+   * power cut.
+   */
+  private boolean hasOtherHostId(GuestRecord record) {
+    return cluster()
+        .facts()
+        .offerOf(record.run().machine())
+        .filter(it -> it.member().hostId() != record.run().member().hostId())
+        .filter(it -> cluster().hosts().liveness(it.member()) == Liveness.ALIVE)
+        .isPresent();
+  }
+
   /** The guest has a process on a host that renews its lease, or is only late with that. */
   private Decision onLiveHost(GuestRecord record) {
     Optional<Halt> halt = record.run().halt();
@@ -408,7 +432,7 @@ public record GuestMachine(GuestView view) {
   }
 
   /** The guest's host has stopped renewing its lease, and still holds it. */
-  private Decision onUnresponsiveHost(GuestRecord record) {
+  private Decision onUnresponsiveHost(GuestRecord record, GuestReason reason) {
     boolean isToRun = record.wantsFailover() || record.destination().isPresent();
     if (isToRun && !record.run().watchdog()) {
       return waitingForFencing(record);
@@ -418,8 +442,8 @@ public record GuestMachine(GuestView view) {
       return Decision.of(UNKNOWN, HOST_UNRESPONSIVE_WITH_OBSTACLE, obstacle.get());
     }
     return isToRun
-        ? Decision.of(FAILING_OVER, HOST_UNRESPONSIVE).failingOverAt(freeAt(record))
-        : Decision.of(UNKNOWN, HOST_UNRESPONSIVE);
+        ? Decision.of(FAILING_OVER, reason).failingOverAt(freeAt(record))
+        : Decision.of(UNKNOWN, reason);
   }
 
   private static Decision waitingForFencing(GuestRecord record) {

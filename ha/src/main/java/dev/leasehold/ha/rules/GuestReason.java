@@ -47,6 +47,7 @@ public enum GuestReason {
   // ---- guests that are lost, or may be, and are not restarted ----
 
   HOST_UNRESPONSIVE("its host is unresponsive"),
+  HOST_WAS_RESET("its host was reset, and its former leases have yet to expire"),
   HOST_UNRESPONSIVE_WITH_OBSTACLE("its host is unresponsive; %s"),
   /** The details say why the guest had no HA then, and what to do. */
   CRASHED_WITHOUT_HA("its QEMU has crashed%s; %s"),

@@ -36,6 +36,7 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -407,16 +408,26 @@ public final class Restarter {
     String restarted =
         "guest %s was restarted on host %s; %s host %s%s"
             .formatted(name, ports.hostName(), loss, from, downtime);
-    String message = joined(restarted, leftOut);
+    List<String> notes = new ArrayList<>(leftOut);
     if (end == End.CRASHED) {
       // "virsh destroy" does not help between two restarts.
-      message +=
-          "; if it keeps crashing, end the restarts with: leasehold ha %s off"
-              .formatted(ShellWord.of(name));
+      notes.add(
+          "if it keeps crashing, end the restarts with: leasehold ha %s off"
+              .formatted(ShellWord.of(name)));
     }
-    GuestEvent plain = GuestEvent.ofLost(GuestEvent.Kind.RESTARTED, lost, message);
-    GuestEvent event = end == End.CRASHED ? plain.with("crashed", 1) : plain;
-    ports.daemon().report(seconds.map(it -> event.with("down_seconds", it)).orElse(event));
+    GuestEvent event = GuestEvent.ofRestart(lost, end, restarted, notes);
+    if (end == End.CRASHED) {
+      event = event.with("crashed", 1);
+    }
+    if (seconds.isPresent()) {
+      event = event.with("down_seconds", seconds.get());
+      if (heartbeat.isPresent()
+          && cluster.last().filter(it -> !it.isAlive(lost.run().machine())).isPresent()
+          && !ports.ranHere(lost)) {
+        event = event.with("silent_seconds", seconds.get());
+      }
+    }
+    ports.daemon().report(event);
   }
 
   // ---- from this host's definition ----
@@ -440,13 +451,11 @@ public final class Restarter {
       return new StartResult.Failed(messageOf(e));
     }
     ledger.change(GuestNote::running);
-    reportStarted(
-        name, "was stopped when a storage outage had lasted too long, and was restarted", leftOut);
+    String message =
+        "guest %s was stopped when a storage outage had lasted too long, and was restarted"
+            .formatted(name);
+    ports.daemon().report(GuestEvent.ofRestart(run, End.STORE_LOST, message, leftOut));
     return new StartResult.Started();
-  }
-
-  private void reportStarted(String name, String how, List<String> leftOut) {
-    ports.daemon().report(started(ledger.uuid(), name, how, leftOut));
   }
 
   /** Returns the event for a start by this host's definition. */
@@ -476,7 +485,7 @@ public final class Restarter {
       requireNoNamesake(defined.get().name());
       List<String> leftOut = ports.starts().autostart(ledger.uuid(), defined.get().name());
       if (!leftOut.isEmpty()) {
-        reportStarted(defined.get().name(), AT_BOOT, leftOut);
+        ports.daemon().report(started(ledger.uuid(), defined.get().name(), AT_BOOT, leftOut));
       }
       return new StartResult.Started();
     } catch (IOException e) {

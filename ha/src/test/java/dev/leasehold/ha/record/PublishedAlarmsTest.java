@@ -7,8 +7,12 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.ha.record.PublishedAlarms.Message;
+import dev.leasehold.ha.record.PublishedAlarms.Restart;
+import dev.leasehold.lease.Member;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class PublishedAlarmsTest {
@@ -16,9 +20,33 @@ class PublishedAlarmsTest {
   void problemsAndMessagesAreReadAsTheyWerePublished() {
     Problem problem =
         ProblemKind.IMAGE_DENIED.problem().with(Problem.Field.GUEST, "web").because("a\nb = c");
-    Message open = new Message("host kvm1", 1, Instant.EPOCH, Instant.EPOCH, false, "");
+    Message open =
+        new Message(
+            "host kvm1",
+            1,
+            false,
+            Instant.EPOCH,
+            Instant.EPOCH,
+            problem,
+            List.of("kvm2"),
+            List.of("1f", "2e"),
+            "it is down");
+    Message end =
+        new Message(
+            "storage", 2, true, Instant.EPOCH, Instant.EPOCH, problem, List.of(), List.of(), "");
+    Restart restart =
+        new Restart(
+            "host kvm1",
+            "web",
+            "kvm2",
+            Instant.EPOCH,
+            GuestRecord.End.NONE,
+            new Member(1, 2),
+            Optional.of(Duration.ofSeconds(52)),
+            "");
     PublishedAlarms alarms =
-        new PublishedAlarms(List.of(problem), true, List.of(open, open.delivered()));
+        new PublishedAlarms(
+            List.of(problem), List.of("host kvm1"), true, List.of(open, end), List.of(restart));
     Fields offer = new Fields();
     alarms.putInto(offer);
 

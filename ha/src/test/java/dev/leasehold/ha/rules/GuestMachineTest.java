@@ -411,6 +411,7 @@ class GuestMachineTest {
             true,
             false,
             true,
+            false,
             losses,
             Duration.ZERO);
     FailoverFacts facts =

@@ -4,6 +4,8 @@ package dev.leasehold.report.json;
 import com.fasterxml.jackson.annotation.JsonEnumDefaultValue;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonPropertyOrder;
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -78,8 +80,12 @@ public final class ReportJson {
     @JsonProperty
     int version();
 
-    @JsonProperty("offline_hosts")
+    @JsonProperty(value = "offline_hosts", access = JsonProperty.Access.READ_ONLY)
     List<Report.OfflineHost> offline();
+
+    /** The daemon of an earlier version does not send this member. */
+    @JsonSetter(nulls = Nulls.AS_EMPTY)
+    List<Report.Absence> absences();
   }
 
   /**

@@ -50,14 +50,13 @@ final class ClusterSummary {
   }
 
   /**
-   * Returns the level that the guests alone justify. A guest that is paused, or is down and has no
-   * HA, is as an administrator has left it, and so is one whose problem is muted.
+   * Returns the level that the guests alone justify. A guest that is paused is as an administrator
+   * has left it, and so is one whose problem is muted.
    */
   Headline.Level level() {
     boolean isAnyAwaited =
         started.stream()
             .filter(it -> !runs(it) && it.state() != Guest.State.PAUSED)
-            .filter(it -> it.state() != Guest.State.FAILED || it.ha() != Guest.Ha.OFF)
             .anyMatch(it -> !isMuted(it.name()));
     boolean isCoverUnknown =
         !report.host().covered().orElse(false)
@@ -80,7 +79,11 @@ final class ClusterSummary {
       return guests();
     }
     // The guests of a host that was not seen to renew lately are still listed as running.
-    boolean isUnconfirmed = allRun() && cover().equals(COVER_UNKNOWN) && !mayLackGuests();
+    boolean isUnconfirmed =
+        allRun()
+            && !report.host().covered().orElse(false)
+            && neededHosts().isEmpty()
+            && !mayLackGuests();
     return Printable.line(isUnconfirmed ? unconfirmed() : guests() + cover());
   }
 

@@ -68,9 +68,8 @@ public record Headline(Level level, @JsonProperty("words") String line, boolean 
    */
   public static Headline of(LeaseUsage usage, List<Problem> problems, Optional<Report> cluster) {
     List<Incident> urgent =
-        Incidents.open(problems, cluster).stream()
-            .filter(it -> it.level() != Level.NOTICE)
-            .toList();
+        new Incidents(problems, cluster)
+            .all().stream().filter(it -> it.level() != Level.NOTICE).toList();
     Optional<ClusterSummary> guests =
         cluster
             .filter(report -> usage.isProtected() && report.hasGuestRecords())
@@ -97,21 +96,18 @@ public record Headline(Level level, @JsonProperty("words") String line, boolean 
 
   private static String lineOf(
       Incident incident, Optional<ClusterSummary> guests, LeaseUsage usage) {
-    Problem worst = byUrgency(incident.problems()).getFirst();
-    boolean isOfHost = Incidents.hostOf(incident.id()).isPresent() && guests.isPresent();
+    boolean isOfHost = incident instanceof HostAbsent && guests.isPresent();
     if (isOfHost && !guests.get().allRun()) {
       return incident.summary();
     }
-    if (incident.level().isAlarming() || raisesDoubt(worst)) {
-      Problem labelled =
-          incident.problems().stream().filter(Problem::isAlarming).findFirst().orElse(worst);
+    Problem chief = incident.chief();
+    if (incident.level().isAlarming() || raisesDoubt(chief)) {
       // Without its remedy, a reader may take a guest that STILL RUNS for good news.
       boolean needsRemedy =
-          (worst.kind() == ProblemKind.LEASE_LOST || worst.kind() == ProblemKind.DAEMON_DOWN)
-              && !worst.remedy().isEmpty()
-              && incident.summary().equals(ProblemText.summary(List.of(worst)));
-      return (isOfHost ? "" : ProblemText.label(labelled))
-          + (needsRemedy ? ProblemText.oneLine(ProblemText.sentence(worst)) : incident.summary());
+          (chief.kind() == ProblemKind.LEASE_LOST || chief.kind() == ProblemKind.DAEMON_DOWN)
+              && !chief.remedy().isEmpty();
+      return (isOfHost ? "" : ProblemText.label(chief))
+          + (needsRemedy ? ProblemText.oneLine(ProblemText.sentence(chief)) : incident.summary());
     }
     String state = usage.isProtected() ? "protected" : usage.words();
     return guests.map(it -> it.guests() + (it.allRun() ? ", but " : "; ")).orElse(state + ", but ")
@@ -126,20 +122,6 @@ public record Headline(Level level, @JsonProperty("words") String line, boolean 
     };
   }
 
-  /**
-   * Returns the headline for the time in which a host's heartbeat is overdue. Its guests are still
-   * listed as running, because the storage may only be slow.
-   */
-  Headline withLateHost(String host) {
-    if (level.isAlarming() || !isSuccess) {
-      return this;
-    }
-    String doubt =
-        "The heartbeat of %s is late, so it is not known whether its guests run".formatted(host);
-    return new Headline(
-        Collections.max(List.of(level, Level.NOTICE)), ProblemText.oneLine(doubt), true);
-  }
-
   /** Sorts problems, the most urgent first, and notices and muted ones last. */
   static List<Problem> byUrgency(List<Problem> problems) {
     Comparator<Problem> urgency =
@@ -147,7 +129,7 @@ public record Headline(Level level, @JsonProperty("words") String line, boolean 
     return problems.stream().sorted(urgency.reversed()).toList();
   }
 
-  private static boolean raisesDoubt(Problem problem) {
+  static boolean raisesDoubt(Problem problem) {
     return problem.isDanger() || LEASES_IN_DOUBT.contains(problem.kind());
   }
 

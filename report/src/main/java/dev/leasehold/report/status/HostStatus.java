@@ -158,24 +158,12 @@ public final class HostStatus {
   /** Returns the first line of {@code status} for the result of {@link #problems}. */
   public Headline headline(List<Problem> problems) {
     Optional<Report> cluster = cluster().filter(_ -> store.fault().isEmpty());
-    Headline headline = Headline.of(host.usage(store.hangs()), problems, cluster);
-    Optional<SeenHost> late =
-        store.hosts().stream()
-            .filter(it -> it.liveness() == Liveness.ALIVE)
-            .filter(it -> it.age().heartbeat().liveness() == Liveness.LATE)
-            .filter(it -> guestsIn(cluster).stream().anyMatch(guest -> isRunningOn(guest, it)))
-            .filter(it -> !isOwn(it))
-            .findFirst();
-    return late.map(it -> headline.withLateHost(it.name())).orElse(headline);
+    return Headline.of(host.usage(store.hangs()), problems, cluster);
   }
 
   /** Returns the daemon's report, if the store is that of its cluster. */
   private Optional<Report> cluster() {
     return host.report().filter(it -> it.hasStoreAt(store.address().lockspacePath()));
-  }
-
-  private static boolean isRunningOn(Report.Guest guest, SeenHost host) {
-    return guest.state().runs() && HostNames.mayBeOf(host.signed(), guest.host());
   }
 
   private List<Problem> problemsInStore() {
@@ -259,7 +247,7 @@ public final class HostStatus {
         now,
         StatusDocument.utcOffsetAt(now),
         headline(problems),
-        Incidents.of(problems, host.report()),
+        IncidentRow.all(problems, host.report()),
         problems,
         shown.staleness(guestsReadAt.or(shown::readAt), now),
         listed,

@@ -5,37 +5,36 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
-import dev.leasehold.report.ProblemText;
+import dev.leasehold.lease.Member;
 import dev.leasehold.report.Report;
-import java.time.Duration;
+import dev.leasehold.report.Report.Absence;
+import dev.leasehold.report.Report.Guest;
+import dev.leasehold.report.status.Incident.Type;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Collectors;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Groups problems by their causes (docs/decisions/0125-one-incident-one-message.md). A problem
- * counts as a consequence only if its kind can follow from the cause, and if it did not exist
- * before the cause. Every other problem is an incident by itself. This class keeps no state, so all
- * hosts come to the same incidents.
+ * Derives the {@link Incident}s from the absent hosts, the states of the guests, and the problems
+ * (docs/decisions/0137-incidents-and-their-messages.md). It keeps no history, so all hosts come to
+ * the same incidents. Immutable.
  */
 public final class Incidents {
   /** The id of the incident in which this host cannot use the storage of its lease store. */
   public static final String STORAGE = "storage";
 
   private static final String HOST = "host ";
-  private static final String DISKS = "disks on ";
-
-  /** A consequence can be found this much earlier than its cause. */
-  private static final Duration DETECTION = Duration.ofMinutes(1);
-
-  /** A host name that is shorter than this was not cut to fit into a delta lease. */
-  private static final int SHORTEST_CUT_NAME = 24;
+  private static final String GUEST = "guest ";
+  private static final String LIBVIRT = "libvirt on ";
+  private static final String COVER = "cover";
 
   /** The problems of this host's delta lease. An earlier kind explains the later ones. */
   public static final List<ProblemKind> OF_STORAGE =
@@ -50,100 +49,57 @@ public final class Incidents {
           ProblemKind.RENEWAL_FAILED,
           ProblemKind.STORAGE_SLOW);
 
-  /** The problems that tell of an absent host. An earlier kind explains the later ones. */
-  private static final List<ProblemKind> OF_ABSENT_HOST =
-      List.of(
-          ProblemKind.HOST_SILENT,
-          ProblemKind.HOST_OFFLINE,
-          ProblemKind.FAILOVER_COMING,
-          ProblemKind.FENCING_NEEDED,
-          ProblemKind.NO_FAILOVER,
-          ProblemKind.GUESTS_DOWN,
-          ProblemKind.FENCE_FAILED);
-
   private final Optional<Report> report;
+  private final List<Problem> problems;
+  private final Map<String, Absence> absences = new LinkedHashMap<>();
 
-  /** The problems that other problems can follow from, the most fundamental first. */
-  private final List<Problem> causes;
+  /** The guests that wait for each absent host or for their restart, by the id of its incident. */
+  private final Map<String, List<Guest>> stranded = new HashMap<>();
 
-  /** The {@link #causes} that are about no single guest. */
-  private final List<Problem> causesOfMany;
+  /** The ids of the incidents that need attention. */
+  private final Set<String> faults = new HashSet<>();
 
-  /** The other {@link #causes}, of which there may be thousands, by the names of their guests. */
-  private final Map<String, List<Problem>> causesByGuest;
+  /** The id of each storage's incident that is an alarm, by the name of a guest that it halts. */
+  private final Map<String, String> storageAlarms = new LinkedHashMap<>();
 
-  /** Finds the causes among the problems of a host. The result is immutable. */
+  /** Derives the incidents from what a host knows. */
   public Incidents(List<Problem> problems, Optional<Report> report) {
     this.report = report;
-    this.causes =
-        problems.stream()
-            .filter(it -> isInStore(it) && depth(it) < Integer.MAX_VALUE)
-            .sorted(Comparator.comparingInt(Incidents::depth))
-            .toList();
-    this.causesOfMany = causes.stream().filter(it -> !isOfOneGuest(it)).toList();
-    this.causesByGuest =
-        causes.stream()
-            .filter(Incidents::isOfOneGuest)
-            .collect(Collectors.groupingBy(Problem::subject));
-  }
-
-  private static boolean isOfOneGuest(Problem cause) {
-    return cause.kind() == ProblemKind.DISK_UNAVAILABLE || cause.kind() == ProblemKind.GUEST_HALTED;
-  }
-
-  /**
-   * Returns the incidents that last, the most urgent first, and then those that have ended in the
-   * last day, the latest first.
-   *
-   * @param report the daemon's report, which tells what happens to the guests
-   */
-  public static List<Incident> of(List<Problem> problems, Optional<Report> report) {
-    List<Incident> all = new ArrayList<>(open(problems, report));
-    for (Report.EndedIncident past : report.map(Report::endedIncidents).orElse(List.of())) {
-      all.add(
-          new Incident(
-              past.id(),
-              Headline.Level.OK,
-              ProblemText.oneLine(past.summary()),
-              Optional.empty(),
-              Optional.of(past.since()),
-              Optional.of(past.ended()),
-              List.of()));
+    this.problems = Headline.byUrgency(problems);
+    for (Absence host : report.map(Report::absences).orElse(List.of())) {
+      absences.put(ofHost(host.name()), host);
+      stranded.put(ofHost(host.name()), guests().filter(it -> isStranded(it, host)).toList());
     }
-    return all;
-  }
-
-  /** Returns the incidents that last, the most urgent first. */
-  public static List<Incident> open(List<Problem> problems, Optional<Report> report) {
-    Incidents incidents = new Incidents(problems, report);
-    Map<String, List<Problem>> groups = new LinkedHashMap<>();
-    for (Problem problem : Headline.byUrgency(problems)) {
-      groups.computeIfAbsent(incidents.idOf(problem), _ -> new ArrayList<>()).add(problem);
+    for (Problem problem : this.problems) {
+      if (isInStore(problem) && problem.needsAttention()) {
+        faults.add(ownId(problem));
+        if (typeOf(problem) == Type.STORAGE_AWAY && problem.isAlarming()) {
+          storageAlarms.putIfAbsent(problem.get(Field.GUEST), ownId(problem));
+        }
+      }
     }
-    return groups.entrySet().stream()
-        .map(group -> incidents.describe(group.getKey(), group.getValue()))
-        .toList();
   }
 
-  /** Says what becomes of the guests of an incident's absent host, if records tell of them all. */
-  public static Optional<HostAbsence> absenceOf(Incident incident, Optional<Report> report) {
-    return absenceOf(incident.id(), incident.problems(), report);
+  private Stream<Guest> guests() {
+    return report.stream().flatMap(it -> it.guests().stream());
   }
 
-  private static Optional<HostAbsence> absenceOf(
-      String id, List<Problem> problems, Optional<Report> report) {
-    return hostOf(id)
-        .flatMap(
-            host ->
-                report
-                    .filter(Report::hasGuestRecords)
-                    .map(it -> new HostAbsence(host, problems, it.guests())))
-        .filter(HostAbsence::tellsAll);
+  /** A guest that stays down although its host is back is an incident by itself. */
+  private static boolean isStranded(Guest guest, Absence host) {
+    return guest.host().equals(host.name())
+        && !guest.hasProcess()
+        && guest.state() != Guest.State.STOPPED
+        && (guest.state() != Guest.State.FAILED || host.kind() != Absence.Kind.REJOINED);
   }
 
-  /** Returns the id of the incident in which a host is unresponsive or down. */
+  /** Returns the id of the incident in which a host is absent. */
   public static String ofHost(String host) {
     return HOST + host;
+  }
+
+  /** Returns the id of the incident in which a guest is down. */
+  public static String ofGuest(String guest) {
+    return GUEST + guest;
   }
 
   /** Returns the host whose absence an incident is about; empty for any other incident. */
@@ -151,20 +107,39 @@ public final class Incidents {
     return id.startsWith(HOST) ? Optional.of(id.substring(HOST.length())) : Optional.empty();
   }
 
-  /** Orders the kinds of causes, and gives the greatest number to a problem that is no cause. */
-  private static int depth(Problem problem) {
-    ProblemKind kind = problem.kind();
-    if (OF_STORAGE.contains(kind)) {
-      return OF_STORAGE.indexOf(kind);
-    }
-    if (OF_ABSENT_HOST.contains(kind)) {
-      return OF_STORAGE.size() + OF_ABSENT_HOST.indexOf(kind);
-    }
-    return switch (kind) {
-      case DISK_UNAVAILABLE, LIBVIRT_UNPROTECTED -> 100;
-      case HOST_UNPROTECTED, GUEST_HALTED -> 101;
-      case HOST_UNFIT, HOST_DRAINED, FAILOVER_FAILS -> 102;
-      default -> Integer.MAX_VALUE;
+  private static Type typeOf(Problem problem) {
+    return switch (problem.kind()) {
+      case HOST_SILENT, HOST_OFFLINE, FENCE_FAILED, GUESTS_DOWN -> Type.HOST_ABSENT;
+      case DISK_UNAVAILABLE, LATE_WRITES, HOLDER_STUCK -> Type.STORAGE_AWAY;
+      case GUEST_HALTED ->
+          List.of("io_error", "no_space").contains(problem.get(Field.HALT))
+              ? Type.STORAGE_AWAY
+              : Type.GUEST_DOWN;
+      case GUEST_DOWN, GUESTS_STOPPED -> Type.GUEST_DOWN;
+      case STORAGE_SPLIT,
+          SPLIT_BRAIN,
+          GUEST_WITHOUT_LEASES,
+          DISK_WITHOUT_LEASE,
+          GUEST_LACKS_LEASE,
+          GUEST_LEASES_LIMITED,
+          LIBVIRT_UNPROTECTED,
+          HOST_UNPROTECTED,
+          HOST_IGNORES_LEASE,
+          IMAGE_DENIED,
+          IMAGE_REMOVED,
+          NAMESAKE_HAS_RUN,
+          STORE_NOT_SHARED,
+          LEASES_HIDDEN ->
+          Type.DATA_IN_DANGER;
+      case HOST_LOSS_NOT_COVERED,
+          OUTAGE_NOT_SURVIVED,
+          HOST_UNFIT,
+          HOST_WITHOUT_HA,
+          HOST_DRAINED,
+          FAILOVER_FAILS,
+          DEFINITION_NOT_KEPT ->
+          Type.COVER_LOST;
+      default -> OF_STORAGE.contains(problem.kind()) ? Type.STORAGE_AWAY : Type.FLAW;
     };
   }
 
@@ -173,55 +148,92 @@ public final class Incidents {
     return lockspace.isEmpty() || StoreAddress.isStore(lockspace);
   }
 
-  /** Returns the id of the incident to which a problem belongs, given the other problems. */
-  public String idOf(Problem problem) {
-    if (!isInStore(problem)) {
-      boolean isOfLease = OF_STORAGE.contains(problem.kind()) || followsLoss(problem.kind());
-      return (isOfLease ? STORAGE : ownId(problem)) + " in " + problem.get(Field.LOCKSPACE);
-    }
-    // Only the loss of cover can follow from a problem of another guest.
-    Stream<Problem> candidates =
-        problem.kind() == ProblemKind.HOST_LOSS_NOT_COVERED
-            ? causes.stream()
-            : Stream.concat(
-                causesOfMany.stream(),
-                causesByGuest.getOrDefault(problem.subject(), List.of()).stream());
-    return candidates
-        .filter(cause -> depth(cause) < depth(problem) && follows(problem, cause))
-        // A muted cause or a notice must not hide an alarm.
-        .filter(cause -> cause.needsAttention() || !problem.needsAttention())
-        .filter(cause -> !isOlder(problem, cause))
-        .findFirst()
-        .map(this::idOf)
-        .orElseGet(() -> ownId(problem));
+  /** Returns the id of a problem's incident if no other incident explains that problem. */
+  public String ownId(Problem problem) {
+    ProblemKind kind = problem.kind();
+    String subject = (kind.text() + " " + problem.subject()).strip();
+    String id =
+        switch (kind) {
+          case DISK_UNAVAILABLE -> "disks on " + problem.get(Field.STORAGE);
+          case GUEST_DOWN -> ofGuest(problem.subject());
+          // A full or failing share halts many guests at once.
+          case GUEST_HALTED ->
+              typeOf(problem) == Type.STORAGE_AWAY
+                  ? "halted guests on " + finderOf(problem)
+                  : ofGuest(problem.subject());
+          case LIBVIRT_UNPROTECTED, HOST_UNPROTECTED -> LIBVIRT + hostOf(problem);
+          case GUEST_WITHOUT_LEASES -> kind.text() + " on " + finderOf(problem);
+          case HOST_LOSS_NOT_COVERED -> COVER;
+          case SETTINGS_PENDING, STORAGE_NEARLY_FULL, STORAGE_SPLIT, NO_ROOM_FOR_LEASES ->
+              kind.text();
+          default ->
+              switch (typeOf(problem)) {
+                case HOST_ABSENT -> ofHost(absentHostOf(problem));
+                case STORAGE_AWAY -> STORAGE;
+                default ->
+                    isFoundByAll(kind) || !problem.get(Field.GUEST).isEmpty()
+                        ? subject
+                        : subject + " on " + finderOf(problem);
+              };
+        };
+    return isInStore(problem) ? id : id + " in " + problem.get(Field.LOCKSPACE);
   }
 
-  /** Returns the id of a problem's incident if no other problem has caused it. */
-  private String ownId(Problem problem) {
-    ProblemKind kind = problem.kind();
-    if (OF_STORAGE.contains(kind) || followsLoss(kind)) {
-      return STORAGE;
+  /** A delta lease has room only for the beginning of a long name, so its host id is compared. */
+  private String absentHostOf(Problem problem) {
+    String name = problem.get(Field.HOST);
+    if (absences.containsKey(ofHost(name)) || !isInStore(problem)) {
+      return name;
     }
-    if (OF_ABSENT_HOST.contains(kind) || isLostWithHost(problem)) {
-      return ofHost(hostOf(problem));
-    }
-    String id = (kind.text() + " " + problem.subject()).strip();
-    return switch (kind) {
-      case DISK_UNAVAILABLE -> DISKS + problem.get(Field.STORAGE);
-      case GUEST_DOWN -> "guest " + problem.subject();
-      // A full or failing share halts many guests at once.
-      case GUEST_HALTED ->
-          List.of("io_error", "no_space").contains(problem.get(Field.HALT))
-              ? "halted guests on " + finder(problem)
-              : "guest " + problem.subject();
-      case LIBVIRT_UNPROTECTED, HOST_UNPROTECTED -> "libvirt on " + hostOf(problem);
-      case GUEST_WITHOUT_LEASES -> kind.text() + " on " + hostOf(problem);
-      case SETTINGS_PENDING, STORAGE_NEARLY_FULL, STORAGE_SPLIT, NO_ROOM_FOR_LEASES -> kind.text();
-      default ->
-          isFoundByAll(kind) || !problem.get(Field.GUEST).isEmpty()
-              ? id
-              : (id + " on " + finder(problem)).strip();
+    return absences.values().stream()
+        .filter(it -> it.kind() != Absence.Kind.OFFLINE)
+        .filter(it -> problem.get(Field.HOST_ID).equals(Long.toString(it.member().hostId())))
+        .map(Absence::name)
+        .findFirst()
+        .orElse(name);
+  }
+
+  /** Returns the id of the incident of which a problem is a detail. */
+  public String idOf(Problem problem) {
+    return isInStore(problem)
+        ? explanationOf(problem).orElseGet(() -> ownId(problem))
+        : ownId(problem);
+  }
+
+  /** Returns the incident that leaves nothing else to expect than this problem. */
+  private Optional<String> explanationOf(Problem problem) {
+    String host = hostOf(problem);
+    boolean isCutOff = host.equals(ownName()) && storageAlarms.containsValue(STORAGE);
+    Optional<String> ownStorage = isCutOff ? Optional.of(STORAGE) : Optional.empty();
+    Optional<String> anyStorage = storageAlarms.values().stream().findFirst();
+    String guest = problem.get(Field.GUEST);
+    return switch (problem.kind()) {
+      case GUEST_DOWN, GUEST_HALTED, DISK_UNAVAILABLE ->
+          stranded.getOrDefault(ofHost(host), List.of()).stream()
+                  .anyMatch(it -> it.name().equals(guest))
+              ? Optional.of(ofHost(host))
+              : ownStorage.or(() -> Optional.ofNullable(storageAlarms.get(guest)));
+      case RESET_COMING, GUESTS_STOPPED, NOT_READY, STORE_UNREADABLE -> ownStorage;
+      case FAILOVER_FAILS, DEFINITION_NOT_KEPT, RECORD_FAILS -> anyStorage;
+      case HOST_UNFIT, HOST_WITHOUT_HA, NO_CARRIER ->
+          ownStorage.or(
+              () -> Stream.of(ofHost(host), LIBVIRT + host).filter(faults::contains).findFirst());
+      case HOST_LOSS_NOT_COVERED, OUTAGE_NOT_SURVIVED -> anyStorage.or(this::lossOfCapacity);
+      default -> Optional.empty();
     };
+  }
+
+  /** Returns the most urgent incident that takes a host out of failover. */
+  private Optional<String> lossOfCapacity() {
+    return problems.stream()
+        .filter(it -> isInStore(it) && it.needsAttention())
+        .filter(
+            it ->
+                typeOf(it) == Type.HOST_ABSENT
+                    || it.kind() == ProblemKind.HOST_UNFIT
+                    || it.kind() == ProblemKind.FAILOVER_FAILS)
+        .findFirst()
+        .map(this::idOf);
   }
 
   /** Whether several hosts may find the same incident with a cause of this kind. */
@@ -233,131 +245,109 @@ public final class Incidents {
     };
   }
 
-  /** Whether a problem of this kind exists only after this host has lost its leases. */
-  private static boolean followsLoss(ProblemKind kind) {
-    return kind == ProblemKind.LATE_WRITES || kind == ProblemKind.HOLDER_STUCK;
-  }
-
-  private static boolean isLostWithHost(Problem problem) {
-    return problem.kind() == ProblemKind.GUEST_DOWN
-        && !List.of("crashed", "exited", "halted").contains(problem.get(Field.END));
-  }
-
-  /** Whether the first problem can be a consequence of the second. */
-  private boolean follows(Problem problem, Problem cause) {
-    ProblemKind kind = problem.kind();
-    boolean isOfSameHost = hostOf(problem).equals(hostOf(cause));
-    if (OF_STORAGE.contains(cause.kind())) {
-      return switch (kind) {
-        case STORE_UNREADABLE, RECORD_FAILS, FAILOVER_FAILS, DEFINITION_NOT_KEPT -> true;
-        case OUTAGE_NOT_SURVIVED -> true;
-        case RESET_COMING, GUESTS_STOPPED, GUEST_DOWN, GUEST_HALTED, DISK_UNAVAILABLE ->
-            cause.isAlarming() && isOfSameHost;
-        case NOT_READY, HOST_LOSS_NOT_COVERED, HOST_UNFIT -> cause.isAlarming();
-        default -> false;
-      };
-    }
-    if (OF_ABSENT_HOST.contains(cause.kind())) {
-      return switch (kind) {
-        case HOST_LOSS_NOT_COVERED, OUTAGE_NOT_SURVIVED -> true;
-        case HOST_UNFIT, HOST_WITHOUT_HA, NO_CARRIER, DISK_UNAVAILABLE -> isOfSameHost;
-        default -> false;
-      };
-    }
-    return switch (cause.kind()) {
-      // A host that cannot reach a share can take no guest that has a disk there.
-      case DISK_UNAVAILABLE ->
-          kind == ProblemKind.HOST_LOSS_NOT_COVERED || isDowntimeOf(problem, cause);
-      case GUEST_HALTED -> isDowntimeOf(problem, cause);
-      // A missing cluster key prevents both a failover and the survival of a storage outage.
-      case FAILOVER_FAILS ->
-          kind == ProblemKind.OUTAGE_NOT_SURVIVED
-              && problem.get(Field.CAUSE).equals(cause.get(Field.CAUSE));
-      case LIBVIRT_UNPROTECTED, HOST_UNPROTECTED ->
-          isOfSameHost
-              && (kind == ProblemKind.HOST_UNFIT || kind == ProblemKind.GUEST_WITHOUT_LEASES);
-      default -> !isOfSameHost && kind == ProblemKind.HOST_LOSS_NOT_COVERED;
-    };
-  }
-
-  private static boolean isDowntimeOf(Problem problem, Problem cause) {
-    return problem.kind().isDowntime() && problem.subject().equals(cause.subject());
-  }
-
-  private static boolean isOlder(Problem problem, Problem cause) {
-    if (OF_STORAGE.contains(cause.kind()) && cause.isAlarming() && !problem.isAlarming()) {
-      return false; // The loss of the leases comes long after the beginning of an outage.
-    }
-    Optional<Instant> earliest = cause.time(Field.SINCE).map(it -> it.minus(DETECTION));
-    return earliest.isPresent()
-        && problem.time(Field.SINCE).filter(earliest.get()::isAfter).isPresent();
+  private String ownName() {
+    return report.map(it -> it.host().name()).orElse("this host");
   }
 
   /** Returns the host whose daemon has found a problem. */
-  private String finder(Problem problem) {
-    return problem.reporter().or(() -> report.map(it -> it.host().name())).orElse("this host");
+  public String finderOf(Problem problem) {
+    return problem.reporter().orElseGet(this::ownName);
   }
 
-  /** Returns the full name of the host that a problem is about. */
+  /** Returns the host that a problem is about. */
   private String hostOf(Problem problem) {
-    String name = problem.get(Field.HOST);
-    if (name.length() < SHORTEST_CUT_NAME) {
-      return name.isEmpty() ? finder(problem) : name;
+    return problem.fields().getOrDefault(Field.HOST, finderOf(problem));
+  }
+
+  /** Returns the incidents, the most urgent first. */
+  public List<Incident> all() {
+    Map<String, List<Problem>> groups = new LinkedHashMap<>();
+    Set<String> foundHere = new HashSet<>();
+    for (Problem problem : problems) {
+      String id = idOf(problem);
+      String key = id + problem.kind() + problem.subject();
+      // What this host has found itself is left out of what other hosts report, unless that is
+      // worse.
+      if (problem.reporter().isEmpty()) {
+        foundHere.add(key);
+      }
+      if (problem.reporter().isEmpty() || !foundHere.contains(key)) {
+        groups.computeIfAbsent(id, _ -> new ArrayList<>()).add(problem);
+      }
     }
-    return report.stream()
-        .flatMap(
-            it ->
-                Stream.concat(
-                    it.guests().stream().map(Report.Guest::host),
-                    it.offline().stream().map(Report.OfflineHost::name)))
-        .filter(full -> full.startsWith(name))
-        .min(Comparator.comparingInt(String::length))
-        .orElse(name);
+    absences.forEach(
+        (id, host) -> {
+          // A drained host that is switched off is no incident.
+          if (host.kind() == Absence.Kind.UNRESPONSIVE
+              || !stranded.getOrDefault(id, List.of()).isEmpty()) {
+            groups.putIfAbsent(id, List.of());
+          }
+        });
+    return groups.entrySet().stream()
+        .map(it -> incident(it.getKey(), it.getValue()))
+        .sorted(
+            Comparator.comparing(Incident::level)
+                .thenComparing(it -> it.details().stream().anyMatch(Headline::raisesDoubt))
+                .thenComparing(HostAbsent.class::isInstance)
+                .reversed())
+        .toList();
   }
 
-  /**
-   * @param urgentFirst the problems of one incident, the most urgent first
-   */
-  private Incident describe(String id, List<Problem> urgentFirst) {
-    List<Problem> problems =
-        urgentFirst.stream()
-            .filter(it -> !isEcho(it, urgentFirst))
-            .sorted(Comparator.comparingInt(Incidents::depth))
-            .toList();
-    Optional<HostAbsence> absence = absenceOf(id, problems, report);
-    // Writes that nothing stops are worse than the outage that has caused them.
-    Problem chief =
-        problems.stream()
-            .filter(it -> Headline.levelOf(it) == Headline.levelOf(urgentFirst.getFirst()))
-            .min(Comparator.comparing(it -> !isUnstoppedWrite(it)))
-            .orElseThrow();
-    List<Problem> alike =
-        Stream.concat(Stream.of(chief), problems.stream().filter(it -> it.kind() == chief.kind()))
-            .distinct()
-            .toList();
-    return new Incident(
-        id,
-        Headline.levelOf(urgentFirst.getFirst()),
-        absence.map(HostAbsence::summary).orElseGet(() -> ProblemText.summary(alike)),
-        absence.isPresent() ? absence.get().action() : ProblemText.action(chief),
-        problems.stream().flatMap(it -> it.time(Field.SINCE).stream()).min(Instant::compareTo),
+  private Incident incident(String id, List<Problem> urgentFirst) {
+    List<Problem> details =
+        urgentFirst.stream().sorted(Comparator.comparingInt(it -> depthOf(it, id))).toList();
+    if (absences.containsKey(id)) {
+      return new HostAbsent(id, absences.get(id), stranded.getOrDefault(id, List.of()), details);
+    }
+    Problem cause = details.getFirst();
+    return switch (typeOf(cause)) {
+      case HOST_ABSENT -> new HostAbsent(id, absenceIn(cause), List.of(), details);
+      case STORAGE_AWAY ->
+          new Incident.StorageAway(
+              id,
+              finderOf(cause),
+              report.filter(it -> it.hasGuestRecords() && it.hosts().size() > 1).isPresent(),
+              details);
+      case GUEST_DOWN -> new Incident.GuestDown(id, cause.get(Field.GUEST), details);
+      case DATA_IN_DANGER -> new Incident.DataInDanger(id, details);
+      case COVER_LOST ->
+          new Incident.CoverLost(
+              id,
+              guests()
+                  .filter(it -> id.equals(COVER) && it.ha() == Guest.Ha.BLOCKED)
+                  .map(Guest::name)
+                  .toList(),
+              details);
+      case FLAW -> new Incident.Flaw(id, details);
+    };
+  }
+
+  /** Orders the details of an incident: its causes come first, and what they explain comes last. */
+  private int depthOf(Problem problem, String id) {
+    if (!ownId(problem).equals(id)) {
+      return OF_STORAGE.size() + 1;
+    }
+    return switch (problem.kind()) {
+      case HOST_SILENT, HOST_OFFLINE, LIBVIRT_UNPROTECTED -> 0;
+      default ->
+          OF_STORAGE.contains(problem.kind())
+              ? OF_STORAGE.indexOf(problem.kind())
+              : OF_STORAGE.size();
+    };
+  }
+
+  /** Describes a host of which no sealed record tells, such as one that has only locks. */
+  private static Absence absenceIn(Problem problem) {
+    String hostId = problem.get(Field.HOST_ID);
+    return new Absence(
+        problem.get(Field.HOST),
+        new Member(hostId.matches("[1-9][0-9]{0,8}") ? Long.parseLong(hostId) : 1, 0),
+        problem.kind() == ProblemKind.HOST_OFFLINE
+            ? Absence.Kind.OFFLINE
+            : Absence.Kind.UNRESPONSIVE,
+        problem.time(Field.SINCE).orElse(Instant.EPOCH),
         Optional.empty(),
-        problems);
-  }
-
-  /** Whether another host reports a problem that this host has found too. */
-  private static boolean isEcho(Problem problem, List<Problem> all) {
-    return problem.reporter().isPresent()
-        && all.stream()
-            .anyMatch(
-                it ->
-                    it.reporter().isEmpty()
-                        && it.kind() == problem.kind()
-                        && it.subject().equals(problem.subject()));
-  }
-
-  /** Whether a stopped guest may still write, and no watchdog ends that. */
-  public static boolean isUnstoppedWrite(Problem problem) {
-    return problem.kind() == ProblemKind.LATE_WRITES && problem.get(Field.UNTIL).isEmpty();
+        false,
+        List.of());
   }
 }

@@ -183,7 +183,7 @@ public record StoreReport(
     for (SeenHost host : hosts) {
       HolderNames holders = guests.get(host.hostId());
       if (holders != null && isRecentlyGone(host) && !isOwn.test(host)) {
-        problems.addAll(host.gone(holders, hosts, recorded, now));
+        host.gone(holders, hosts, recorded, now).ifPresent(problems::add);
       }
     }
     return problems;

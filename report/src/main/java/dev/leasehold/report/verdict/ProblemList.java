@@ -63,7 +63,7 @@ public final class ProblemList {
           4;
       case LATE_WRITES -> problem.time(Field.UNTIL).isPresent() ? 5 : 3;
       case HOST_ID_CONFLICT, HOLDER_STUCK, LIBVIRT_UNPROTECTED, HOST_UNPROTECTED -> 5;
-      case FAILOVER_COMING, FENCING_NEEDED, NO_FAILOVER, GUESTS_DOWN -> 6;
+      case GUESTS_DOWN -> 6;
       case DISK_UNAVAILABLE, GUEST_DOWN, GUEST_HALTED, GUESTS_STOPPED, HOST_SILENT, HOST_OFFLINE ->
           7;
       default -> problem.isAlarming() ? 3 : 8;

@@ -380,7 +380,7 @@ public record SeenHost(
 
   /** Returns the advice to confirm this host as fenced, which frees its disks sooner. */
   public String fenced() {
-    return ProblemText.confirmFenced(name(), hostId);
+    return ProblemText.confirmFenced(name(), hostId).text();
   }
 
   /**
@@ -421,31 +421,26 @@ public record SeenHost(
   }
 
   /**
-   * The problems of an unresponsive host that had guests. They are critical once the host's leases
-   * are lost, because the guests are then down.
+   * Returns the problem of an unresponsive host whose leases name holders that have no record. It
+   * is critical once the host's leases are lost, because those holders are then down.
    */
-  public List<Problem> gone(
+  public Optional<Problem> gone(
       HolderNames holders, List<SeenHost> hosts, RecordedGuests recorded, Instant now) {
-    boolean isBack = successor(hosts).isPresent();
-    List<Problem> problems = new ArrayList<>(recorded.ofHost(this, isBack, holders::hasGuest));
     HolderNames others =
         holders.withoutGuests(it -> recorded.isKnown(it) || recorded.isDeleted(it));
-    if (!others.isEmpty()) {
-      String free = "the disks of " + others.describe() + " are free";
-      String start = "start " + others.pronoun() + (isBack ? "" : " on another host");
-      problems.add(
-          problem(ProblemKind.GUESTS_DOWN, describeUnresponsive(free, hosts, now))
-              .with(
-                  Field.REMEDY, age.isDead() ? afterDeath(start, hosts) : isBack ? "" : fenced()));
+    if (others.isEmpty()) {
+      return Optional.empty();
     }
-    return problems;
-  }
-
-  /** Returns a problem of this host's guests, which is critical once its leases are lost. */
-  Problem problem(ProblemKind kind, String cause) {
-    return kind.ofHost(name())
-        .because(cause)
-        .withSeverity(age.isLost() ? Severity.CRITICAL : Severity.WARNING);
+    boolean isBack = successor(hosts).isPresent();
+    String free = "the disks of " + others.describe() + " are free";
+    String start = "start " + others.pronoun() + (isBack ? "" : " on another host");
+    return Optional.of(
+        ProblemKind.GUESTS_DOWN
+            .ofHost(name())
+            .because(describeUnresponsive(free, hosts, now))
+            .withSeverity(age.isLost() ? Severity.CRITICAL : Severity.WARNING)
+            .with(Field.HOST_ID, hostId)
+            .with(Field.REMEDY, age.isDead() ? afterDeath(start, hosts) : isBack ? "" : fenced()));
   }
 
   /**

@@ -8,7 +8,9 @@ import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
+import dev.leasehold.lease.Member;
 import dev.leasehold.report.Report;
+import dev.leasehold.report.Report.Absence;
 import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.Report.Guest.Ha;
 import dev.leasehold.report.Report.Guest.State;
@@ -30,6 +32,11 @@ class HeadlineTest {
 
   private static Guest guest(String name, State state, String host, Ha ha) {
     return new Guest(name, Optional.empty(), state, host, true, ha, Optional.empty(), "");
+  }
+
+  private static Absence absence(Absence.Kind kind, List<String> destinations) {
+    return new Absence(
+        "kvm2", new Member(2, 1), kind, Instant.EPOCH, Optional.empty(), false, destinations);
   }
 
   /** A cluster in which db runs on kvm1, and web has the given state on kvm2. */
@@ -130,7 +137,10 @@ class HeadlineTest {
 
   @Test
   void aGuestThatIsDownIsCritical() {
-    Headline headline = headline(State.FAILED, Ha.ON, SLOW, DOWN, OFFLINE);
+    Report.Builder report = cluster(State.FAILED, Ha.ON);
+    report.addAbsence(absence(Absence.Kind.DOWN, List.of()));
+    Headline headline =
+        Headline.of(USAGE, List.of(SLOW, DOWN, OFFLINE), Optional.of(report.build()));
     assertThat(headline.line())
         .isEqualTo("kvm2 is down; guest web will not restart automatically (and 1 more problem)");
     assertThat(headline.level().number()).isEqualTo(2);
@@ -144,13 +154,11 @@ class HeadlineTest {
     report.addGuest(
         new Guest(
             "web", Optional.empty(), State.FAILING_OVER, "kvm2", true, Ha.ON, Optional.of(at), ""));
+    report.addAbsence(absence(Absence.Kind.UNRESPONSIVE, List.of("kvm1")));
+    // A delta lease may have only the beginning of a name.
     List<Problem> problems =
         List.of(
-            ProblemKind.HOST_SILENT.problem().with(Field.HOST, "kvm2"),
-            ProblemKind.FAILOVER_COMING
-                .problem()
-                .with(Field.HOST, "kvm2")
-                .with(Field.DESTINATION, "kvm1"),
+            ProblemKind.HOST_SILENT.ofHost("kv").with(Field.HOST_ID, 2),
             ProblemKind.HOST_LOSS_NOT_COVERED.problem().with(Field.HOST, "kvm1"));
 
     assertThat(Headline.of(USAGE, problems, Optional.of(report.build())).line())
@@ -190,5 +198,30 @@ class HeadlineTest {
     assertThat(Headline.of(USAGE, List.of(SLOW), Optional.empty()).line())
         .startsWith("protected, but the storage is slow")
         .endsWith("seconds");
+  }
+
+  @Test
+  void aFailedGuestWithoutHaIsAWarning() {
+    assertThat(headline(State.FAILED, Ha.OFF).level()).isEqualTo(Level.WARNING);
+  }
+
+  @Test
+  void twoHostsMayDisagreeOnHowBadOneProblemIs() {
+    Problem there = ProblemKind.OUTAGE_NOT_SURVIVED.ofStore("/leases").because("no answer");
+    Problem here = there.withSeverity(Severity.NOTICE);
+    Headline headline = headline(State.RUNNING, Ha.ON, here, there.with(Field.REPORTED_BY, "kvm2"));
+    assertThat(headline.level()).isEqualTo(Level.WARNING);
+    assertThat(headline.line()).contains("on kvm2: an outage").doesNotContain("more problem");
+  }
+
+  @Test
+  void aHostThatIsBackUnderAnotherHostIdIsFencedByThatId() {
+    Report.Builder report = cluster(State.WAITING_FOR_FENCING, Ha.ON);
+    report.addAbsence(absence(Absence.Kind.REJOINED, List.of()));
+    Incident incident = new Incidents(List.of(), Optional.of(report.build())).all().getFirst();
+    assertThat(incident.summary())
+        .startsWith("kvm2 has joined anew without its guests; guest web stays down");
+    assertThat(incident.remedy().orElseThrow().text())
+        .isEqualTo("if no other copy of that machine runs: leasehold fenced 2");
   }
 }

@@ -84,10 +84,10 @@ class DaemonStandingTest {
 
   @Test
   void aProblemThatHasBecomeWorseDoesNotInheritTheMute() {
-    Problem coming = ProblemKind.FAILOVER_COMING.problem().with(Field.HOST, "kvm1");
-    List<Problem> muted = List.of(coming.with(Field.MUTED, NOW));
-    assertThat(ProblemList.merge(muted, List.of(coming))).isEqualTo(muted);
-    List<Problem> worse = List.of(coming.withSeverity(Severity.CRITICAL));
+    Problem halted = ProblemKind.GUEST_HALTED.ofGuest("web");
+    List<Problem> muted = List.of(halted.with(Field.MUTED, NOW));
+    assertThat(ProblemList.merge(muted, List.of(halted))).isEqualTo(muted);
+    List<Problem> worse = List.of(halted.withSeverity(Severity.CRITICAL));
     assertThat(ProblemList.merge(muted, worse)).isEqualTo(worse);
   }
 
@@ -144,8 +144,9 @@ class DaemonStandingTest {
   /** Who copies an advised command runs nothing that another host has written. */
   @Test
   void namesInCommandsAreNoCommands() {
-    assertThat(ProblemText.confirmFenced("kvm7", 9)).endsWith(": leasehold fenced kvm7");
-    assertThat(ProblemText.confirmFenced("kvm7; reboot", 9)).endsWith(": leasehold fenced 9");
+    assertThat(ProblemText.confirmFenced("kvm7", 9).text()).endsWith(": leasehold fenced kvm7");
+    assertThat(ProblemText.confirmFenced("kvm7; reboot", 9).text())
+        .endsWith(": leasehold fenced 9");
     assertThat(HostStanding.endPaused("$(reboot)"))
         .contains("leasehold guests '$(reboot)' --end-copy");
   }
@@ -217,21 +218,6 @@ class DaemonStandingTest {
         .contains("should have ended")
         .doesNotContain("at the latest");
     assertThat(joiningBy(NOW.minusSeconds(1)).needsAttention()).isTrue();
-  }
-
-  @Test
-  void theHeadlineNamesTheFailoverAndNotTheWitnessThatIsMissing() {
-    List<Problem> problems =
-        List.of(
-            ProblemKind.OUTAGE_NOT_SURVIVED.problem().because("no answer comes from kvm1"),
-            ProblemKind.FAILOVER_COMING
-                .problem()
-                .with(Field.HOST, "kvm1")
-                .with(Field.UNTIL, NOW)
-                .because("is unresponsive"));
-    HostStanding well = standing(space("disks", Health.WELL, 3));
-    assertThat(line(new DaemonStanding(well, List.of(), problems).problems(NOW).getFirst()))
-        .startsWith("host kvm1 is unresponsive; the failover");
   }
 
   @Test

@@ -8,7 +8,6 @@ import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
-import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
@@ -67,33 +66,13 @@ class RecordedGuestsTest {
   private String status(SeenHost host, String... held) {
     HolderNames holders = new HolderNames();
     Stream.of(held).forEach(holders::addGuest);
-    return lines(host.gone(holders, List.of(host), recorded(), NOW));
+    return lines(host.gone(holders, List.of(host), recorded(), NOW).stream().toList());
   }
 
   private String lines(List<Problem> found) {
     return ProblemText.lines(ProblemList.merge(report.build().problems(), found)).stream()
         .map(line -> line.labelled() + "\n")
         .collect(Collectors.joining());
-  }
-
-  @Test
-  void aComingFailoverIsTheHeadlineAndIsSaidOnce() {
-    Instant at = NOW.plusSeconds(50);
-    guest("web", State.FAILING_OVER, "kvm1", "its host is unresponsive");
-    report.addProblem(
-        ProblemKind.FAILOVER_COMING
-            .problem()
-            .with(Field.HOST, "kvm1")
-            .with(Field.HOLDER, "guest web")
-            .with(Field.UNTIL, at)
-            .because("is unresponsive"));
-    String coming =
-        "host kvm1 is unresponsive; the failover of guest web begins at %s, unless that host is back by then"
-            .formatted(ClockTime.of(at, at));
-    assertThat(status(kvm1(Liveness.UNRESPONSIVE, 50), "web")).isEqualTo(coming + "\n");
-    assertThat(status(kvm1(Liveness.UNRESPONSIVE, 90), "web"))
-        .isEqualTo(
-            "GUESTS DOWN: " + coming + "; if you know that it is off: leasehold fenced kvm1\n");
   }
 
   @Test
@@ -109,23 +88,7 @@ class RecordedGuestsTest {
     guest("moved", State.RUNNING, "kvm2", "");
     assertThat(status(kvm1(Liveness.DEAD, 200), "moved")).isEmpty();
     guest("web", State.FAILING_OVER, "kvm1", "");
-    assertThat(status(kvm1(Liveness.DEAD, 200), "moved", "web"))
-        .isEqualTo("GUESTS DOWN: host kvm1 is down; guest web is failing over\n");
-  }
-
-  @Test
-  void aHostThatIsBackUnderAnotherHostIdIsNotCalledDead() {
-    guest("web", State.WAITING_FOR_FENCING, "kvm1", "");
-    HolderNames held = new HolderNames();
-    held.addGuest("web");
-    SeenHost back =
-        new SeenHost(
-            3, "kvm1", 1, 5, 10, Liveness.ALIVE, kvm1(Liveness.ALIVE, 3).age(), Optional.empty());
-    List<SeenHost> hosts = List.of(kvm1(Liveness.DEAD, 200), back);
-    assertThat(lines(hosts.getFirst().gone(held, hosts, recorded(), NOW)))
-        .startsWith("GUESTS DOWN: host kvm1 is back, but its former host id 1 is down")
-        .endsWith("if no other machine of that name runs: leasehold fenced 1\n");
-    assertThat(recorded().ofGoneHosts(() -> hosts)).isEmpty();
+    assertThat(status(kvm1(Liveness.DEAD, 200), "moved", "web")).isEmpty();
   }
 
   @Test
@@ -147,28 +110,5 @@ class RecordedGuestsTest {
     down("web", "it was lost");
     assertThat(recorded().isDeleted("web")).isFalse();
     assertThat(status(kvm1(Liveness.DEAD, 200), "web")).startsWith("GUESTS DOWN");
-  }
-
-  @Test
-  void aGuestOfAHostWithoutAWatchdogWaitsForFencing() {
-    guest("web", State.WAITING_FOR_FENCING, "kvm1", "");
-    assertThat(status(kvm1(Liveness.DEAD, 200), "web"))
-        .isEqualTo(
-            "GUESTS DOWN: host kvm1 is down and has no watchdog; guest web waits for fencing; if"
-                + " you know that it is off: leasehold fenced kvm1\n");
-  }
-
-  @Test
-  void guestsThatDoNotFailOverAreKnownWithoutTheLeases() {
-    guest("web", State.UNKNOWN, "kvm1", "");
-    assertThat(recorded().ofGoneHosts(() -> List.of(kvm1(Liveness.ALIVE, 3)))).isEmpty();
-    assertThat(lines(recorded().ofGoneHosts(() -> List.of(kvm1(Liveness.UNRESPONSIVE, 50)))))
-        .startsWith("host kvm1 is unresponsive; guest web is not failing over");
-    recorded().ofGoneHosts(() -> List.of(kvm1(Liveness.DEAD, 200))).forEach(report::addProblem);
-    String once =
-        "GUESTS DOWN: host kvm1 is down; guest web is not failing over; \"leasehold why GUEST\""
-            + " says what to do\n";
-    assertThat(lines(List.of())).isEqualTo(once);
-    assertThat(status(kvm1(Liveness.DEAD, 200), "web")).isEqualTo(once);
   }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.lease.Member;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.testkit.Slow;
@@ -58,7 +59,15 @@ class JsonSchemaTest {
   void theRarePartsOfAReportKeepToTheSchema() throws Exception {
     Report.Builder report = new Report.Builder("kvm1");
     report.obstacle(Problem.joinFailed("no answer", true));
-    report.addOfflineHost(new Report.OfflineHost("kvm3", Instant.EPOCH));
+    report.addAbsence(
+        new Report.Absence(
+            "kvm3",
+            new Member(3, 1),
+            Report.Absence.Kind.DOWN,
+            Instant.EPOCH,
+            Optional.empty(),
+            true,
+            List.of()));
     report.addDeletedGuest("old");
     Duration time = Duration.ofMillis(1500);
     report.addOutage(
