@@ -113,6 +113,11 @@ public final class DiskFaults {
     return longest == 0 ? 0 : slow.between(longest - longest / 10, longest);
   }
 
+  /** Returns the longest time in nanoseconds that slow storage adds to a transfer. */
+  public long latency() {
+    return Math.max(slowRead, slowWrite);
+  }
+
   /** Ensures that a host's transfers are never late. They fail or are slow instead. */
   public void neverLate(int lane) {
     exactLanes.add(lane);

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
+import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.lease.Member;
 import dev.leasehold.simulator.kernel.Dice;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -23,6 +26,7 @@ final class FailoverHost {
   private final HostFiles files;
   private final LocalDisk notes = new LocalDisk();
   private final LocalDisk seenRecords = new LocalDisk();
+  private final List<DaemonEvent> events = new ArrayList<>();
   private final Duration clockError;
   private final Set<Trait> traits = EnumSet.noneOf(Trait.class);
   private Optional<SimDaemon> daemon = Optional.empty();
@@ -39,6 +43,7 @@ final class FailoverHost {
     /** The host reaches the storage, but no other host. */
     NO_NETWORK,
     READ_ONLY_DISK,
+    BROKEN_MAIL,
 
     /** The host runs no controllers, and keeps no records. */
     LOCKS_ONLY,
@@ -140,6 +145,11 @@ final class FailoverHost {
     if (traits().contains(Trait.READ_ONLY_DISK)) {
       throw new IOException("Read-only file system");
     }
+  }
+
+  /** The file of events on the host's own disk, oldest first. */
+  List<DaemonEvent> events() {
+    return events;
   }
 
   /** The controllers' notes on the host's own disk. */

@@ -39,6 +39,9 @@ public final class FailoverRun implements World.Driver {
   /** Within this time every host has booted and joined, and has tried each lost guest again. */
   private static final int RECOVERY_SECONDS = 1200;
 
+  /** Within this further time all messages are sent. A problem that has flapped ends only late. */
+  private static final int MESSAGE_SECONDS = 900;
+
   /** On slow storage, guests must run within so many io timeouts. */
   private static final int SLOW_TIMEOUTS = 300;
 
@@ -470,6 +473,13 @@ public final class FailoverRun implements World.Driver {
                         .formatted(
                             guest.wishes(), guest, guest.stored().map(SharedRecords::brief))));
     missing().ifPresent(guest -> scheduler.fail("stays-down", guest.describe()));
+    for (int second = 0;
+        second < MESSAGE_SECONDS + (isSlow ? SLOW_TIMEOUTS * timing.ioTimeout() : 0)
+            && untold().isPresent();
+        second += 20) {
+      pass(20);
+    }
+    untold().ifPresent(what -> scheduler.fail("untold", "no message tells of " + what));
     for (Vm guest : guests) {
       guest
           .hostWithLeftover()
@@ -479,6 +489,10 @@ public final class FailoverRun implements World.Driver {
               ? "end: down, " + excuse(guest).orElse("with an alarm")
               : "end: as it should be");
     }
+  }
+
+  private Optional<String> untold() {
+    return world.messages().untold(guest -> guest.isDown() && guest.excuse().isEmpty());
   }
 
   private Optional<Vm> unfulfilled() {

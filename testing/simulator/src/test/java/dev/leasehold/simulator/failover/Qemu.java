@@ -26,6 +26,7 @@ final class Qemu {
   private List<RecordedLease> leases = List.of();
   private Optional<Halt> halt = Optional.empty();
   private long lastWriteAt;
+  private long steadySince;
   private boolean isInBlockJob;
   private boolean isBeingSent;
   private boolean hasConnectedAgent;
@@ -61,6 +62,7 @@ final class Qemu {
     this.defined = host.files().defined(definition.guest().uuid());
     process.whenStopped(() -> wasToldToStop = true);
     process.onEnd(this::noteLastWrite);
+    host.world().messages().hasProcess(this);
   }
 
   FailoverHost host() {
@@ -95,6 +97,7 @@ final class Qemu {
   void enter(Phase next) {
     noteLastWrite();
     phase = next;
+    steadySince = host.world().scheduler().now();
   }
 
   List<RecordedLease> leases() {
@@ -112,6 +115,7 @@ final class Qemu {
   void halt(Optional<Halt> cause) {
     noteLastWrite();
     halt = cause;
+    steadySince = host.world().scheduler().now();
   }
 
   /** Call this before the guest may stop writing. A guest writes for as long as its CPUs run. */
@@ -119,6 +123,11 @@ final class Qemu {
     if (halt.isEmpty() && phase != Phase.LEAVING) {
       lastWriteAt = host.world().scheduler().now();
     }
+  }
+
+  /** When this process was last halted, resumed, or has changed its phase. */
+  long steadySince() {
+    return steadySince;
   }
 
   /** When the guest has stopped writing in this process; meaningless while it writes. */
@@ -210,6 +219,7 @@ final class Qemu {
     inMemoryOnly = Optional.empty();
     phase = Phase.STARTING;
     guest().beginsToRun(this, how);
+    host.world().messages().beginsToRun(this, how);
     phase = Phase.RUNNING;
   }
 

@@ -190,6 +190,7 @@ public final class Scenario implements World.Driver {
                   number(rest, "reads").orElse(0L) * World.SECOND,
                   number(rest, "writes").orElse(0L) * World.SECOND);
       case "at" -> ambushes.put(rest.getFirst(), String.join(" ", rest.subList(1, rest.size())));
+      case "mail" -> heard.addAll(world.messages().takeMail());
       case "exit-code" -> heard.add(exitCode());
       case "request-files" -> heard.add(commands.leftovers().toString());
       case "await" -> awaitGuests(Long.parseLong(rest.getLast()));

@@ -301,7 +301,8 @@ final class SharedRecords implements GuestRecords {
   }
 
   /** Publishes that this host has checked all guests that it knows, and has no veto. */
-  void offer(Member me, MemoryCapacity room, List<Integer> agents) throws IOException {
+  void offer(Member me, MemoryCapacity room, List<Integer> agents, Bulletin bulletin)
+      throws IOException {
     Optional<FailoverObstacle> doubt =
         Optional.of(FailoverObstacle.of("the bridge or interface br7 is missing").asDoubt())
             .filter(_ -> host.traits().contains(FailoverHost.Trait.DOUBTS));
@@ -319,7 +320,7 @@ final class SharedRecords implements GuestRecords {
             List.of(),
             Optional.empty(),
             agents,
-            Bulletin.EMPTY);
+            bulletin);
     store.offer(offer);
   }
 

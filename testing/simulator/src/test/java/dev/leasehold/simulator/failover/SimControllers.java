@@ -2,6 +2,7 @@
 package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.daemon.failover.ClusterOverview;
 import dev.leasehold.engine.Leases;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
@@ -18,10 +19,12 @@ import dev.leasehold.ha.ports.GuestNotes;
 import dev.leasehold.ha.ports.Ports;
 import dev.leasehold.ha.ports.RecordProblem;
 import dev.leasehold.ha.ports.StoreLoss;
+import dev.leasehold.ha.record.Bulletin;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.MemoryCapacity;
-import dev.leasehold.lease.Clock;
+import dev.leasehold.ha.record.PublishedAlarms;
+import dev.leasehold.ha.record.PublishedGuests;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaseException;
@@ -53,11 +56,12 @@ final class SimControllers implements Ports.DaemonPort {
   private final SharedRecords records;
   private final GuestScheduler scheduler;
   private final DelayedAutostart autostart;
-  private final HeadlineCheck headline;
+  private final SimAlarms alarms;
   private final Set<SimProcess> claims = new HashSet<>();
   private boolean hasEnded;
   private long offerAt;
   private List<Integer> agents = List.of();
+  private PublishedAlarms published = PublishedAlarms.NONE;
   private Optional<Member> offeredAs = Optional.empty();
 
   /**
@@ -80,7 +84,7 @@ final class SimControllers implements Ports.DaemonPort {
                 Duration.ofMinutes(3),
                 Duration.ofMinutes(host.traits().contains(FailoverHost.Trait.START_DELAY) ? 1 : 0),
                 List.copyOf(host.selves().values())),
-            new HostClock(),
+            daemon.hostClock(),
             daemon.tasks(),
             action -> daemon.spawn("action", action::run),
             daemon.watch(),
@@ -120,25 +124,7 @@ final class SimControllers implements Ports.DaemonPort {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    this.headline = new HeadlineCheck(world, daemon, ports, scheduler);
-  }
-
-  /** The host's own clocks. */
-  private final class HostClock implements Clock {
-    @Override
-    public long monotonicSeconds() {
-      return daemon.clock().monotonicSeconds();
-    }
-
-    @Override
-    public long bootNanos() {
-      return daemon.clock().bootNanos();
-    }
-
-    @Override
-    public Instant wallTime() {
-      return host.now();
-    }
+    this.alarms = new SimAlarms(world, daemon, ports, scheduler, () -> hasEnded);
   }
 
   GuestScheduler scheduler() {
@@ -182,7 +168,7 @@ final class SimControllers implements Ports.DaemonPort {
             scheduler.round();
             world.driver().afterRound(scheduler);
             if (!hasEnded) {
-              headline.run();
+              alarms.poll();
             }
             if (scheduler.wakeSignal().await(seen, poll)) {
               daemon.tasks().sleep(Duration.ofMillis(10));
@@ -193,7 +179,12 @@ final class SimControllers implements Ports.DaemonPort {
 
   private void readCluster() throws IOException {
     scheduler.readCluster();
+    alarms.afterReading();
     Optional<Member> me = daemon.watch().member();
+    if (!published.equals(alarms.events().incidents().published())) {
+      published = alarms.events().incidents().published();
+      offerSoon();
+    }
     if (!agents.equals(scheduler.connectedAgents())) {
       agents = scheduler.connectedAgents();
       offerSoon();
@@ -202,7 +193,7 @@ final class SimControllers implements Ports.DaemonPort {
       MemoryCapacity room =
           MemoryCapacity.of(
               world.settings().restarts(), host.memory(), scheduler.committedMemory());
-      records.offer(me.get(), room, agents);
+      records.offer(me.get(), room, agents, new Bulletin(published, PublishedGuests.NONE));
       offerAt = world.scheduler().now() + OFFER;
       offeredAs = me;
     }
@@ -307,6 +298,7 @@ final class SimControllers implements Ports.DaemonPort {
 
   @Override
   public void report(GuestEvent event) {
+    alarms.events().add(event);
     String name =
         switch (event.kind()) {
           case CRASHED, RESTARTED, MOVED -> "guest_" + event.kind();
@@ -332,6 +324,7 @@ final class SimControllers implements Ports.DaemonPort {
   @Override
   public void reportDown(GuestRecord lost, String cause) {
     world.guest(lost.uuid()).isReportedDown();
+    alarms.events().problems().beginOrRestate(ClusterOverview.down(lost, cause));
     addToTimeline("event guest_down: " + lost.guest().name());
   }
 

@@ -20,6 +20,7 @@ import dev.leasehold.ha.ports.StoreLoss;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.worker.ProcessGate;
+import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.FencedHost;
 import dev.leasehold.lease.LeaseArea;
@@ -49,6 +50,7 @@ import dev.leasehold.storage.StorageException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -118,13 +120,35 @@ final class SimDaemon {
                     context, processes, self, "boot" + boot, SimProcesses.Unwritten.NONE),
                 new SimWatchdog(context, watchdog, host.hasWatchdog(), false),
                 new SplittableRandom(dice.any())),
-            EngineConfig.of(Name.of("boot" + boot + "." + host))
+            EngineConfig.of(Name.of("%016x.%s".formatted(boot, host)))
                 .withIoTimeout(timing.ioTimeout())
                 .withWatchdog(timing.watchdogFire(), GRACE_SECONDS),
             LeaseJournal.NONE);
-    this.watch = new StoreWatch(manager, clock, world.store(), timing.ioTimeout());
+    this.watch = new StoreWatch(manager, new HostClock(), world.store(), timing.ioTimeout());
     this.libvirt = new SimLibvirt(world, this);
     this.controllers = newControllers();
+  }
+
+  /** The host's own clocks. */
+  private final class HostClock implements Clock {
+    @Override
+    public long monotonicSeconds() {
+      return clock.monotonicSeconds();
+    }
+
+    @Override
+    public long bootNanos() {
+      return clock.bootNanos();
+    }
+
+    @Override
+    public Instant wallTime() {
+      return host.now();
+    }
+  }
+
+  Clock hostClock() {
+    return new HostClock();
   }
 
   private SimControllers newControllers() {
@@ -177,6 +201,11 @@ final class SimDaemon {
     }
 
     @Override
+    public void renewed(Name lockspace, long timestamp) {
+      world.messages().hasRenewed(host);
+    }
+
+    @Override
     public void holderStopped(Name lockspace, HolderSnapshot holder, String action) {
       changeOpenLoss(
           lockspace,
@@ -191,6 +220,7 @@ final class SimDaemon {
     public void joined(LockspaceView lockspace) {
       host.mayCountAsDead(); // The other hosts take a moment to see that this host is back.
       member = Optional.of(new Member(lockspace.spec().hostId(), lockspace.generation()));
+      world.messages().hasRenewed(host);
       changeOpenLoss(
           lockspace.spec().name(),
           it -> new StoreLoss(it.lockspace(), it.member(), it.pids(), true));

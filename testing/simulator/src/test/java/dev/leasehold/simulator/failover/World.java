@@ -28,8 +28,8 @@ import java.util.function.Predicate;
 /**
  * One simulated cluster with high availability. Its hosts run the real engine and the real
  * controllers of guests. Only libvirt, the hosts' files and the storage are models. A {@link
- * FailoverRun} drives it by a seed, and a {@link Scenario} by a file. {@link Vm} and {@link
- * HeadlineCheck} have what must hold in both.
+ * FailoverRun} drives it by a seed, and a {@link Scenario} by a file. {@link Vm}, {@link
+ * HeadlineCheck} and {@link MessageCheck} have what must hold in both.
  */
 final class World implements AutoCloseable {
   static final long MILLI = 1_000_000L;
@@ -102,6 +102,7 @@ final class World implements AutoCloseable {
   private final StoreAddress store = new StoreAddress("/nas1/leases");
   private final Share records = new Share(this);
   private final SimCommands commands = new SimCommands(this);
+  private final MessageCheck messages = new MessageCheck(this);
   private final List<FailoverHost> hosts = new ArrayList<>();
   private final List<Vm> guests = new ArrayList<>();
   private final Map<String, Integer> counts = new TreeMap<>();
@@ -197,6 +198,10 @@ final class World implements AutoCloseable {
 
   SimCommands commands() {
     return commands;
+  }
+
+  MessageCheck messages() {
+    return messages;
   }
 
   Share records() {

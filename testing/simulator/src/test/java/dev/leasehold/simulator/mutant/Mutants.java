@@ -141,6 +141,56 @@ final class Mutants {
                 "if (cluster.isPresent()) report.covered(")
             .inScenario("failover/the-whole-cluster-loses-its-power.txt")
             .causing("false-green"),
+        Mutant.of("messages: a restart is dated too early")
+            .patch(
+                "daemon",
+                "events.MessageEvents",
+                "event.at(), endIn(",
+                "event.at().minusSeconds(200), endIn(")
+            .inScenario("messages/a-power-cut.txt")
+            .causing("false-restart"),
+        Mutant.of("messages: an orderly shutdown is told as a crash")
+            .patch(
+                "ha",
+                "worker.Restarter",
+                "GuestEvent.ofRestart(lost, end,",
+                "GuestEvent.ofRestart(lost, End.CRASHED,")
+            .inScenario("messages/an-orderly-reboot-is-silent.txt")
+            .causing("false-restart"),
+        Mutant.of("messages: a silence counts from the guest's start")
+            .patch(
+                "ha",
+                "worker.Restarter",
+                "with(\"silent_seconds\", seconds.get())",
+                "with(\"silent_seconds\", Duration.between(lost.run().since(),"
+                    + " ports.now()).toSeconds())")
+            .inScenario("messages/a-second-death-has-its-own-times.txt")
+            .causing("false-restart"),
+        Mutant.of("messages: a new daemon takes a dead host for alive")
+            .patch(
+                "daemon",
+                "events.Messenger",
+                "it.liveness() == Liveness.ALIVE",
+                "it.liveness().isLive()")
+            .patch("daemon", "events.Messenger", "if (published.open().contains(id) ||", "if (")
+            .inScenario("messages/the-whole-site-is-reset-while-a-host-is-dead.txt")
+            .causing("false-end"),
+        Mutant.of("messages: a live host is called absent")
+            .patch(
+                "daemon",
+                "failover.ClusterOverview",
+                "case ALIVE, UNKNOWN, LATE -> Optional.empty();",
+                "case ALIVE, UNKNOWN, LATE -> Optional.of(Absence.Kind.UNRESPONSIVE);")
+            .inScenario("messages/a-second-death-has-its-own-times.txt")
+            .causing("false-absence"),
+        Mutant.of("messages: the guests of other hosts are called stranded")
+            .patch(
+                "report",
+                "status.Incidents",
+                "return guest.host().equals(host.name())",
+                "return true || guest.host().equals(host.name())")
+            .inScenario("messages/a-second-death-has-its-own-times.txt")
+            .causing("false-down"),
         Mutant.of("guests: the wish of a stop does not prevent a failover")
             .patch(
                 "ha",

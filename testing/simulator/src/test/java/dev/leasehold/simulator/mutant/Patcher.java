@@ -62,7 +62,7 @@ final class Patcher {
 
   private static String directoryOf(String module) {
     return switch (module) {
-      case "cluster", "ha", "daemon" -> module;
+      case "cluster", "ha", "report", "daemon" -> module;
       case "simulator" -> "testing/" + module;
       default -> "core/" + module;
     };

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.console.HolderNames;
+import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.events.Messenger;
+import dev.leasehold.daemon.events.ProblemRegistry;
+import dev.leasehold.daemon.failover.ClusterOverview;
+import dev.leasehold.daemon.files.DaemonEvent;
+import dev.leasehold.ha.control.GuestScheduler;
+import dev.leasehold.ha.ports.Ports;
+import dev.leasehold.report.Report;
+import dev.leasehold.report.hostdaemon.DaemonReport;
+import dev.leasehold.report.hostdaemon.DaemonSpace;
+import dev.leasehold.report.hostdaemon.DaemonWatchdog;
+import dev.leasehold.report.verdict.DaemonStanding;
+import dev.leasehold.report.verdict.ProblemList;
+import dev.leasehold.report.verdict.StopOutcomes;
+import java.math.BigInteger;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+
+/**
+ * The real events, incidents, headline and messages of one daemon process, wired as {@code Daemon}
+ * wires them. A message is delivered at once, unless the host's mail is broken.
+ */
+final class SimAlarms {
+  private static final long INTERVAL = 2 * World.SECOND;
+
+  private final World world;
+  private final SimDaemon daemon;
+  private final FailoverHost host;
+  private final Ports ports;
+  private final EventLog events;
+  private final ProblemRegistry registry;
+  private final ClusterOverview overview;
+  private final HeadlineCheck headline;
+  private long dueAt;
+
+  SimAlarms(
+      World world,
+      SimDaemon daemon,
+      Ports ports,
+      GuestScheduler scheduler,
+      BooleanSupplier hasEnded) {
+    this.world = world;
+    this.daemon = daemon;
+    this.host = daemon.host();
+    this.ports = ports;
+    this.overview = new ClusterOverview(daemon.manager(), ports, scheduler, Optional.empty());
+    this.headline = new HeadlineCheck(world, daemon);
+    this.events =
+        new EventLog(
+            ports.clock(),
+            (_, line) -> {
+              if (!hasEnded.getAsBoolean()) {
+                host.events()
+                    .add(
+                        DaemonEvent.parse(host.now().truncatedTo(ChronoUnit.MILLIS), line)
+                            .orElseThrow());
+              }
+            });
+    this.registry = new ProblemRegistry(events);
+    events.incidents().nameHost(host.toString());
+    events.incidents().takeTurnsWith(overview::peers);
+    events.incidents().sendBy(this::send);
+    events.resume(List.copyOf(host.events()));
+    events.follow(daemon.manager());
+  }
+
+  private void send(Messenger.Sent sent) {
+    world.messages().check(host, sent);
+    if (!host.traits().contains(FailoverHost.Trait.BROKEN_MAIL)) {
+      world.messages().deliver(host, sent);
+      events.incidents().delivered(sent.message());
+    }
+  }
+
+  EventLog events() {
+    return events;
+  }
+
+  /** Call this after each reading of the cluster. */
+  void afterReading() {
+    overview.reportUnresponsiveHosts(events.hosts());
+  }
+
+  /** Polls the problems if that is due, and has the headline and the messages checked. */
+  void poll() {
+    if (world.scheduler().now() < dueAt) {
+      return;
+    }
+    dueAt = world.scheduler().now() + INTERVAL;
+    world.messages().readHeartbeats();
+    Report.Builder builder = new Report.Builder(host.toString());
+    world
+        .hosts()
+        .forEach(
+            it ->
+                builder.addHost(
+                    new Report.Host(
+                        it.hostId(), BigInteger.ONE, it.toString(), "", it.hasWatchdog(), 0, 0)));
+    registry.report(builder);
+    overview.report(builder);
+    Report raw = builder.build();
+    DaemonStanding standing = standing(raw);
+    List<Problem> found = ProblemList.merge(raw.problems(), standing.derived(host.now()));
+    headline.check(standing.usage(), found, raw);
+    events.poll(raw, found, it -> events.mayPersist(it) || overview.mayPersist(it, raw));
+  }
+
+  private DaemonStanding standing(Report raw) {
+    String path = world.store().lockspacePath();
+    List<DaemonSpace> spaces =
+        daemon.manager().lockspaces().all().stream()
+            .map(it -> DaemonSpace.of(it, ports.clock().monotonicSeconds()))
+            .toList();
+    DaemonWatchdog watchdog =
+        new DaemonWatchdog(
+            Optional.empty(),
+            true,
+            Optional.empty(),
+            0,
+            ports.daemon().fireTimeout(),
+            Optional.empty());
+    return DaemonStanding.of(
+        DaemonReport.of(host.toString(), watchdog, spaces, "", path, raw),
+        false,
+        path,
+        _ -> new HolderNames(),
+        List.of(),
+        new StopOutcomes(_ -> false, _ -> false));
+  }
+}
