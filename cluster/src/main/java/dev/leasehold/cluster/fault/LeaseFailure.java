@@ -4,14 +4,10 @@ package dev.leasehold.cluster.fault;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import java.io.Serial;
-import java.util.regex.Pattern;
 
 /** An operation on a lease or a store has failed. The message says why, and what to do. */
 public final class LeaseFailure extends Exception {
   @Serial private static final long serialVersionUID = 1L;
-
-  /** Matches the storage layer's messages, which already contain a remedy. */
-  private static final Pattern OF_STORAGE = Pattern.compile("\\(E[A-Z0-9]+, [^)]*\\): \\w");
 
   /** The kinds of failure that callers tell apart. */
   public enum Kind {
@@ -39,32 +35,19 @@ public final class LeaseFailure extends Exception {
   }
 
   /**
-   * A fault of the engine or the storage, with its remedy.
+   * A fault of the engine or the storage. No remedy is added, because only the code that has found
+   * the fault knows which advice is safe.
    *
    * @param subject what the message begins with
    */
   public static LeaseFailure unavailable(String subject, LeaseException e) {
     return new LeaseFailure(
-        e.code() == ErrorCode.AIO_TIMEOUT ? Kind.HANGS : Kind.UNAVAILABLE,
-        withRemedy(describe(subject, e), e.code()));
+        e.code() == ErrorCode.AIO_TIMEOUT ? Kind.HANGS : Kind.UNAVAILABLE, describe(subject, e));
   }
 
   /** Returns the subject, a colon, and the description of the error. */
   public static String describe(String subject, LeaseException e) {
     return subject + ": " + (e.detail().isEmpty() ? e.code().sentence() : e.detail());
-  }
-
-  /** Appends the general remedy of an error code to a message that has none of its own. */
-  public static String withRemedy(String message, ErrorCode code) {
-    boolean hasRemedy = message.contains(";") || OF_STORAGE.matcher(message).find();
-    return hasRemedy ? message : message + "; " + asClause(code.remedy());
-  }
-
-  /** Turns a sentence into a clause that can end another sentence. */
-  public static String asClause(String sentence) {
-    String text = sentence.endsWith(".") ? sentence.substring(0, sentence.length() - 1) : sentence;
-    boolean isPlainWord = text.length() > 1 && Character.isLowerCase(text.charAt(1));
-    return isPlainWord ? Character.toLowerCase(text.charAt(0)) + text.substring(1) : text;
   }
 
   /** Returns the kind of this failure. */

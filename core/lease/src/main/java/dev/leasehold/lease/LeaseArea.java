@@ -197,7 +197,7 @@ public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
   void awaitSettled(Duration settle, long at) throws LeaseException {
     if (store.unsettledWrites() > 0 && !store.awaitWritesSettled(settle)) {
       throw ErrorCode.AIO_TIMEOUT.fault(
-          "%s: nothing was written at %s because an earlier write is still in flight"
+          "%s: nothing was written at %s because an earlier write is still in flight; check the storage"
               .formatted(store.path(), offset + at));
     }
   }
@@ -237,7 +237,7 @@ public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
 
   LeaseException timedOut(String operation, long at, int length) {
     return ErrorCode.AIO_TIMEOUT.fault(
-        "%s: %s of %s bytes at %s did not complete in time"
+        "%s: %s of %s bytes at %s did not complete in time; check the storage"
             .formatted(store.path(), operation, length, offset + at));
   }
 }

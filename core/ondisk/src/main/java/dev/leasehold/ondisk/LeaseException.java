@@ -5,7 +5,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The typed fault of the lease layers: a code that clients of the {@code sanlock} socket see as a
- * number, and a human-readable detail that names what was found and what was expected.
+ * number, and a human-readable detail that names what was found and what was expected. The detail
+ * also has the remedy, if the user of libvirt is to see one.
  */
 public class LeaseException extends Exception {
   private static final long serialVersionUID = 1L;

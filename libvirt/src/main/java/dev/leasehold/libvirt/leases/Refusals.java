@@ -38,8 +38,7 @@ final class Refusals {
 
   private static LeaseFailure notBusy(String message, ErrorCode code) {
     return new LeaseFailure(
-        hasNoAnswer(code) ? LeaseFailure.Kind.HANGS : LeaseFailure.Kind.UNAVAILABLE,
-        LeaseFailure.withRemedy(message, code));
+        hasNoAnswer(code) ? LeaseFailure.Kind.HANGS : LeaseFailure.Kind.UNAVAILABLE, message);
   }
 
   /** Whether a read or a write has timed out or failed, which says nothing about the lease. */
