@@ -3,10 +3,12 @@ package dev.leasehold.ha.record;
 
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.ondisk.ShellWord;
 import java.util.ArrayList;
 import java.util.IllegalFormatException;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * One result of a {@link Request}. It is stored as a code with details, and the command that shows
@@ -16,6 +18,15 @@ import java.util.Optional;
  * @param cause why a guest stays or moves cold, which the sentence has after its details
  */
 public record RequestOutcome(Code code, List<String> details, Optional<MoveCause> cause) {
+  /** The outcomes that leave a guest in a state which only {@code leasehold why} can tell. */
+  private static final Set<Code> EXPLAINED_BY_WHY =
+      Set.of(
+          Code.LEFT_PAUSED,
+          Code.ENDED_IN_MOVE,
+          Code.DIED_ON_ARRIVAL,
+          Code.ARRIVAL_UNCONFIRMED,
+          Code.DOWN);
+
   /** Copies the details. */
   public RequestOutcome {
     details = List.copyOf(details);
@@ -37,7 +48,7 @@ public record RequestOutcome(Code code, List<String> details, Optional<MoveCause
     FETCHED(Severity.INFO, "guest %s moved from %s to %s, and was not started"),
     STARTED(Severity.INFO, "guest %s was started on %s"),
     STOPPED(Severity.INFO, "guest %s was stopped on %s"),
-    STAYS_STOPPED(Severity.INFO, "guest %s does not run, and no host restarts it"),
+    STAYS_STOPPED(Severity.INFO, "guest %s is recorded as stopped, and no host restarts it"),
     FORGOTTEN(
         Severity.INFO,
         "guest %s is forgotten: no host starts it until you have started it by hand. Its UEFI"
@@ -113,27 +124,18 @@ public record RequestOutcome(Code code, List<String> details, Optional<MoveCause
     STAYS(Severity.FAILURE, "guest %s stays: %s"),
     STAYS_ON(Severity.FAILURE, "guest %s stays on %s: %s"),
     WOULD_STAY(Severity.FAILURE, "guest %s would stay: %s"),
-    LEFT_PAUSED(
-        Severity.FAILURE,
-        "guest %s is left paused, and has not been seen to arrive: %s; see \"leasehold why"
-            + " GUEST\""),
-    ENDED_IN_MOVE(
-        Severity.FAILURE, "guest %s has ended on %s while it moved; see \"leasehold why GUEST\""),
+    LEFT_PAUSED(Severity.FAILURE, "guest %s is left paused, and has not been seen to arrive: %s"),
+    ENDED_IN_MOVE(Severity.FAILURE, "guest %s has ended on %s while it moved"),
     DIED_ON_ARRIVAL(
         Severity.FAILURE,
-        "guest %s has DIED or halted on %s after its move, so that host gets no further guest; see"
-            + " \"leasehold why GUEST\""),
+        "guest %s has DIED or halted on %s after its move, so that host gets no further guest"),
     ARRIVAL_UNCONFIRMED(
-        Severity.FAILURE,
-        "guest %s has left for %s, but that host has not confirmed that it runs; see \"leasehold"
-            + " why GUEST\""),
+        Severity.FAILURE, "guest %s has left for %s, but that host has not confirmed that it runs"),
     TAKEN_BACK(
         Severity.FAILURE,
         "guest %s was not moved: %s has not started it, so it was restarted on %s; the log of the"
             + " daemon on %2$s says why"),
-    DOWN(
-        Severity.FAILURE,
-        "guest %s was shut down for its move, and is DOWN; see \"leasehold why GUEST\""),
+    DOWN(Severity.FAILURE, "guest %s was shut down for its move, and is DOWN"),
     NOT_SHUT_DOWN(
         Severity.FAILURE,
         "guest %s has not shut down within %s minutes; if it does so later, it stays off. To"
@@ -205,7 +207,10 @@ public record RequestOutcome(Code code, List<String> details, Optional<MoveCause
   public String message() {
     List<String> texts = new ArrayList<>(details);
     cause.map(MoveCause::message).ifPresent(texts::add);
-    return fillIn(code, code.sentence, texts);
+    String sentence = fillIn(code, code.sentence, texts);
+    return EXPLAINED_BY_WHY.contains(code) && !details.isEmpty()
+        ? sentence + "; see \"leasehold why " + ShellWord.of(details.getFirst()) + "\""
+        : sentence;
   }
 
   static String fillIn(Enum<?> code, String sentence, List<String> details) {

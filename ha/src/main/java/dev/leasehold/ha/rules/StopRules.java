@@ -66,7 +66,9 @@ record StopRules(Course course) {
     }
     // A destroy lets QEMU write to disks that a later process of the guest may have had.
     if (process.halt().equals(Optional.of(Halt.NOT_RESUMED))) {
-      return Optional.of("a failed migration has left it paused; see \"leasehold why GUEST\"");
+      return Optional.of(
+          "a failed migration has left it paused; see \"leasehold why %s\""
+              .formatted(ShellWord.of(course.name())));
     }
     if (!process.isRunning() && !process.hasLeases()) {
       return Optional.of(
