@@ -21,6 +21,7 @@ import dev.leasehold.cli.libvirt.HomeCommand;
 import dev.leasehold.cli.libvirt.MigrateCommand;
 import dev.leasehold.cli.libvirt.StartCommand;
 import dev.leasehold.cli.libvirt.StopCommand;
+import dev.leasehold.cli.local.AuditTrail;
 import dev.leasehold.cli.local.EventsCommand;
 import dev.leasehold.cli.local.TestNotifyCommand;
 import dev.leasehold.cli.setup.SetupCommand;
@@ -198,7 +199,8 @@ public final class Main {
     all.addAll(List.of(new DemoHostCommand(), new WarmUpCommand()));
     for (Subcommand command : all) {
       if (command.commandName().equals(name)) {
-        return CommandLines.run(command, rest, terminal);
+        return CommandLines.run(
+            command, rest, terminal, () -> AuditTrail.ofThisHost().run(command, rest, terminal));
       }
     }
     // An abbreviation goes first, so that "stat" does not lead to "start".

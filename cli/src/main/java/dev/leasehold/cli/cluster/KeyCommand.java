@@ -2,6 +2,7 @@
 package dev.leasehold.cli.cluster;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import dev.leasehold.cli.local.Audited;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cli.local.WatchedRead;
 import dev.leasehold.cli.view.StatusText;
@@ -72,7 +73,7 @@ import picocli.CommandLine.Parameters;
           ssh kvm1 leasehold key export | leasehold key import
               Brings the key from kvm1 to this host.
         """)
-public final class KeyCommand extends Subcommand {
+public final class KeyCommand extends Subcommand implements Audited {
   private static final String PUSH = "leasehold key export | ssh HOST leasehold key import";
 
   @Option(
@@ -103,6 +104,11 @@ public final class KeyCommand extends Subcommand {
   String action = "";
 
   @Override
+  public boolean asksForChange() {
+    return List.of("import", "new", "retire").contains(action);
+  }
+
+  @Override
   public int run(Terminal terminal) throws Failure {
     if (json && !action.isEmpty()) {
       throw new UsageException("--json goes with no action: leasehold key --json");
@@ -113,7 +119,7 @@ public final class KeyCommand extends Subcommand {
     if (force && !stolen && !action.equals("retire")) {
       throw new UsageException("--force goes only with the action retire, or with new --stolen");
     }
-    boolean changesKey = List.of("import", "new", "retire").contains(action);
+    boolean changesKey = asksForChange();
     boolean hadOnlyLocks = changesKey && hasOnlyLocks();
     try {
       switch (action) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
+import dev.leasehold.cli.local.Audited;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cluster.AnnouncedOutage;
 import dev.leasehold.cluster.OutagePreparation;
@@ -52,7 +53,7 @@ import picocli.CommandLine.Parameters;
           leasehold maintenance storage 0
               Afterwards: failover is as fast as before.
         """)
-public final class MaintenanceCommand extends Subcommand {
+public final class MaintenanceCommand extends Subcommand implements Audited {
   @Mixin final Configuration configuration = new Configuration();
 
   @Parameters(index = "0", paramLabel = "storage")

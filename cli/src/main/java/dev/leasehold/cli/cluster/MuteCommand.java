@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
+import dev.leasehold.cli.local.Audited;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.config.ClusterSettings;
@@ -56,7 +57,7 @@ import picocli.CommandLine.Parameters;
           leasehold mute --end host_offline kvm3
               Makes that problem count again.
         """)
-public final class MuteCommand extends Subcommand {
+public final class MuteCommand extends Subcommand implements Audited {
   private static final Duration ANSWER = Duration.ofSeconds(30);
 
   /** The mutes share one page of a lease device with the settings and their seal. */

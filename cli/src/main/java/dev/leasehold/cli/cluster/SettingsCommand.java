@@ -2,6 +2,7 @@
 package dev.leasehold.cli.cluster;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.leasehold.cli.local.Audited;
 import dev.leasehold.cli.local.WatchedRead;
 import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.Table;
@@ -87,7 +88,7 @@ import picocli.CommandLine.Parameters;
               Enables high availability for every host, also for those that join
               later.
         """)
-public final class SettingsCommand extends Subcommand {
+public final class SettingsCommand extends Subcommand implements Audited {
   /** The value which says that the cluster does not set a key. */
   private static final String UNSET = "unset";
 
@@ -101,6 +102,12 @@ public final class SettingsCommand extends Subcommand {
 
   @Parameters(index = "1", arity = "0..1", paramLabel = "VALUE")
   Optional<String> givenValue = Optional.empty();
+
+  @Override
+  public boolean asksForChange() {
+    return givenValue.isPresent()
+        && ClusterSettings.KEYS.stream().map(Key::text).anyMatch(givenKey.orElseThrow()::equals);
+  }
 
   @Override
   public int run(Terminal terminal) throws Failure {

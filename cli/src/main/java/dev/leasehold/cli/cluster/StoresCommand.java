@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
+import dev.leasehold.cli.local.Audited;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.OutagePreparation;
@@ -54,7 +55,7 @@ import picocli.CommandLine.Parameters;
           leasehold stores convert --to sanlock
               Before the hosts go back to sanlock's daemon.
         """)
-public final class StoresCommand extends Subcommand {
+public final class StoresCommand extends Subcommand implements Audited {
 
   @Mixin final Configuration configuration = new Configuration();
 

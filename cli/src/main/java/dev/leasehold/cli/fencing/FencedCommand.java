@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.fencing;
 
+import dev.leasehold.cli.local.Audited;
 import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cli.local.JournaledHolders;
 import dev.leasehold.cli.local.Reports;
@@ -79,7 +80,7 @@ import picocli.CommandLine.Parameters;
           leasehold fenced kvm2
               Shows what kvm2 holds, asks whether it is off, and frees its leases.
         """)
-public final class FencedCommand extends Subcommand {
+public final class FencedCommand extends Subcommand implements Audited {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   /** How often the daemon is asked, because it may miss a time limit on a busy host. */

@@ -3,6 +3,7 @@ package dev.leasehold.cli.fencing;
 
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.GuestStores;
+import dev.leasehold.cli.local.Audited;
 import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cli.view.View;
@@ -57,7 +58,7 @@ import picocli.CommandLine.Parameters;
           leasehold retire kvm2
               Removes kvm2, which is powered off.
         """)
-public final class RetireCommand extends Subcommand {
+public final class RetireCommand extends Subcommand implements Audited {
   private static final String OWN_SSH_KEYS =
       "The hosts now remove its ssh key for migrations. If you have given it other logins, remove"
           + " them from /root/.ssh/authorized_keys on each host, before you change the key.\n";

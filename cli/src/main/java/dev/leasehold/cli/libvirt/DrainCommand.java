@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.local.Audited;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
@@ -51,7 +52,7 @@ import picocli.CommandLine.Parameters;
           leasehold drain --end
               After the maintenance.
         """)
-public final class DrainCommand extends Subcommand {
+public final class DrainCommand extends Subcommand implements Audited {
   /** How long the end of a drain waits for its host, before it tries to bring the guests back. */
   private static final Duration RETURN = Duration.ofMinutes(5);
 
@@ -73,6 +74,11 @@ public final class DrainCommand extends Subcommand {
 
   @Parameters(index = "0", arity = "0..1", paramLabel = "HOST")
   Optional<String> named = Optional.empty();
+
+  @Override
+  public boolean asksForChange() {
+    return !options.dryRun;
+  }
 
   @Override
   public int run(Terminal terminal) throws Failure {

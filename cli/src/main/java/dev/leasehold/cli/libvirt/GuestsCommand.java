@@ -4,6 +4,7 @@ package dev.leasehold.cli.libvirt;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.GuestStores;
+import dev.leasehold.cli.local.Audited;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cli.view.GuestTable;
 import dev.leasehold.cli.view.StatusText;
@@ -80,7 +81,7 @@ import picocli.CommandLine.Parameters;
           leasehold guests web1 --xml | virsh define /dev/stdin
               Gives this host the newest definition of web1.
         """)
-public final class GuestsCommand extends Subcommand {
+public final class GuestsCommand extends Subcommand implements Audited {
   private static final String MISSING = "GUEST is missing: give the name or the UUID of a guest";
   private static final Pattern UUID_TEXT =
       Pattern.compile("\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
@@ -145,6 +146,16 @@ public final class GuestsCommand extends Subcommand {
 
   @Parameters(index = "0", arity = "0..1", paramLabel = "GUEST")
   Optional<String> guestName = Optional.empty();
+
+  @Override
+  public boolean asksForChange() {
+    return pause.isPresent() || forget || firmware.isPresent() || forceResume || endCopy;
+  }
+
+  @Override
+  public List<String> namedGuests() {
+    return guestName.stream().toList();
+  }
 
   @Override
   public int run(Terminal terminal) throws Failure {

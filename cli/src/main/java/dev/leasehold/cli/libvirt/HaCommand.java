@@ -4,6 +4,7 @@ package dev.leasehold.cli.libvirt;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.GuestStores;
 import dev.leasehold.cli.cluster.SettingsCommand;
+import dev.leasehold.cli.local.Audited;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cli.local.WatchedRead;
 import dev.leasehold.cli.view.StatusText;
@@ -23,6 +24,7 @@ import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.Report;
 import java.io.IOException;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
@@ -56,7 +58,7 @@ import picocli.CommandLine.Parameters;
           leasehold ha db1 --apart db
               Keeps db1 off the hosts that run another guest of the group db.
         """)
-public final class HaCommand extends Subcommand {
+public final class HaCommand extends Subcommand implements Audited {
   private static final String GROUP = "[A-Za-z0-9._-]{1,64}";
   private static final String NO_GROUP = "none";
 
@@ -73,6 +75,16 @@ public final class HaCommand extends Subcommand {
 
   @Parameters(index = "1", arity = "0..1", paramLabel = "on|off|default")
   Optional<String> setting = Optional.empty();
+
+  @Override
+  public boolean asksForChange() {
+    return subject.isPresent();
+  }
+
+  @Override
+  public List<String> namedGuests() {
+    return setting.isEmpty() && group.isEmpty() ? List.of() : subject.stream().toList();
+  }
 
   @Override
   public int run(Terminal terminal) throws Failure {

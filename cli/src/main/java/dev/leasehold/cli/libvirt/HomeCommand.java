@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.local.Audited;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
@@ -41,7 +42,7 @@ import picocli.CommandLine.Parameters;
           leasehold home web1 --set kvm2
               Makes kvm2 the home of web1, and moves nothing.
         """)
-public final class HomeCommand extends Subcommand {
+public final class HomeCommand extends Subcommand implements Audited {
 
   @Mixin MoveOptions options = new MoveOptions();
 
@@ -59,6 +60,16 @@ public final class HomeCommand extends Subcommand {
 
   @Parameters(arity = "0..*", paramLabel = "GUEST")
   List<String> names = new ArrayList<>();
+
+  @Override
+  public boolean asksForChange() {
+    return !options.dryRun;
+  }
+
+  @Override
+  public List<String> namedGuests() {
+    return names;
+  }
 
   @Override
   public int run(Terminal terminal) throws Failure {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.local.Audited;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
@@ -8,6 +9,7 @@ import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.worker.Convergence;
 import java.io.IOException;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import picocli.CommandLine.Command;
@@ -37,7 +39,7 @@ import picocli.CommandLine.Parameters;
           leasehold migrate web1 kvm2
               Moves web1 to kvm2.
         """)
-public final class MigrateCommand extends Subcommand {
+public final class MigrateCommand extends Subcommand implements Audited {
 
   @Mixin MoveOptions options = new MoveOptions();
 
@@ -57,6 +59,16 @@ public final class MigrateCommand extends Subcommand {
 
   @Parameters(index = "1", arity = "0..1", paramLabel = "HOST")
   Optional<String> target = Optional.empty();
+
+  @Override
+  public boolean asksForChange() {
+    return !options.dryRun;
+  }
+
+  @Override
+  public List<String> namedGuests() {
+    return List.of(guest);
+  }
 
   @Override
   public int run(Terminal terminal) throws Failure {

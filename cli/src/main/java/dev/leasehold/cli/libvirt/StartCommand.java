@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.local.Audited;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
@@ -11,6 +12,7 @@ import dev.leasehold.ha.placement.Placement;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.Request;
 import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -33,12 +35,17 @@ import picocli.CommandLine.Parameters;
           leasehold start web1 kvm2
               Starts web1 on kvm2.
         """)
-public final class StartCommand extends Subcommand {
+public final class StartCommand extends Subcommand implements Audited {
   @Parameters(index = "0", paramLabel = "GUEST")
   String guest = "";
 
   @Parameters(index = "1", arity = "0..1", paramLabel = "HOST")
   Optional<String> target = Optional.empty();
+
+  @Override
+  public List<String> namedGuests() {
+    return List.of(guest);
+  }
 
   @Override
   public int run(Terminal terminal) throws Failure {

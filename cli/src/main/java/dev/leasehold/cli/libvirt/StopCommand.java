@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.local.Audited;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
@@ -9,6 +10,7 @@ import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.ha.record.Request;
 import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import picocli.CommandLine.Command;
@@ -32,7 +34,7 @@ import picocli.CommandLine.Parameters;
           leasehold stop web1
               Shuts web1 down.
         """)
-public final class StopCommand extends Subcommand {
+public final class StopCommand extends Subcommand implements Audited {
   @Option(names = "--force", description = "Destroy the guest, as a power cut would.")
   boolean force;
 
@@ -46,6 +48,11 @@ public final class StopCommand extends Subcommand {
 
   @Parameters(index = "1", arity = "0..1", paramLabel = "HOST")
   Optional<String> itsHost = Optional.empty();
+
+  @Override
+  public List<String> namedGuests() {
+    return List.of(guest);
+  }
 
   @Override
   public int run(Terminal terminal) throws Failure {

@@ -4,6 +4,7 @@ package dev.leasehold.cli.setup;
 import dev.leasehold.cli.cluster.AcceptedRisks;
 import dev.leasehold.cli.cluster.ClusterStores;
 import dev.leasehold.cli.cluster.Configuration;
+import dev.leasehold.cli.local.Audited;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.CheckResult;
@@ -85,7 +86,7 @@ import picocli.CommandLine.Parameters;
           leasehold setup --yes --accept shared /srv/leases
               Sets up a host that shares its disks with no other one.
         """)
-public final class SetupCommand extends Subcommand {
+public final class SetupCommand extends Subcommand implements Audited {
   private final HostPrograms programs = HostPrograms.REAL;
 
   @Mixin final SetupOptions options = new SetupOptions();
@@ -94,6 +95,11 @@ public final class SetupCommand extends Subcommand {
 
   @Parameters(index = "0", arity = "0..1", paramLabel = "DIRECTORY")
   Optional<String> storePath = Optional.empty();
+
+  @Override
+  public boolean asksForChange() {
+    return !options.dryRun;
+  }
 
   @Override
   public int run(Terminal terminal) throws Failure {

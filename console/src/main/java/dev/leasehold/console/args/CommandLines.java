@@ -4,6 +4,7 @@ package dev.leasehold.console.args;
 import dev.leasehold.cluster.config.Nearest;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.Program;
 import dev.leasehold.console.Terminal;
 import java.time.Duration;
 import java.util.List;
@@ -51,12 +52,18 @@ public final class CommandLines {
 
   /** Runs a command with these arguments, or shows its help, and returns the exit code. */
   public static int run(Subcommand command, List<String> args, Terminal terminal) throws Failure {
+    return run(command, args, terminal, () -> command.run(terminal));
+  }
+
+  /** Like {@link #run(Subcommand, List, Terminal)}, with a body that runs the parsed command. */
+  public static int run(Subcommand command, List<String> args, Terminal terminal, Program.Body body)
+      throws Failure {
     CommandLine line = parse(command, args);
     if (line.isUsageHelpRequested()) {
       terminal.print(line.getUsageMessage(Ansi.OFF));
       return ExitCode.OK.number();
     }
-    return command.run(terminal);
+    return body.run();
   }
 
   /**

@@ -162,6 +162,8 @@ public record DaemonEvent(
           facts.containsKey("lease") ? lockspace + " lease " + fact("lease") : lockspace;
       case GUEST_CRASHED, GUEST_RESTARTED, GUEST_MOVED -> "guest " + fact("uuid");
       case SETTING_CHANGED -> "setting " + fact("setting");
+      case COMMAND_RUN, COMMAND_FAILED -> "command " + fact("command");
+      case SSH_LOGINS_CHANGED -> "ssh logins";
       case SETTINGS_REFUSED -> "settings";
       case GUEST_PROTECTED -> "leases of " + fact("guest");
       case DISK_SHARED -> "disks of " + fact("guest");

@@ -37,6 +37,12 @@ public enum EventName {
   DISK_SHARED(System.Logger.Level.WARNING),
   /** This host has taken a new value of one of the cluster's settings. */
   SETTING_CHANGED(System.Logger.Level.INFO),
+  /** A person has begun a command on this host that changes something. */
+  COMMAND_RUN(System.Logger.Level.INFO),
+  /** The command of a {@link #COMMAND_RUN} has ended with an exit code other than 0. */
+  COMMAND_FAILED(System.Logger.Level.INFO),
+  /** This host has added or removed ssh logins with which hosts reach its libvirt as root. */
+  SSH_LOGINS_CHANGED(System.Logger.Level.INFO),
   /** The record of the cluster's settings was missing, unsealed or outdated. */
   SETTINGS_REFUSED(System.Logger.Level.WARNING),
   /** A guest that has autostart enabled was not started at boot. */

@@ -67,7 +67,7 @@ public final class ClusterService extends Service {
             context.kept()::reservePort,
             context.log()::warn);
     this.unprotected = new UnprotectedLibvirt(context, config);
-    this.ssh = SshAccess.here(context.manager().config().shownHostName());
+    this.ssh = SshAccess.here(context.manager().config().shownHostName(), context.events());
     this.cluster =
         new Cluster(
             context.manager(),

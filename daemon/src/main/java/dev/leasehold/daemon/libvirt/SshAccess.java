@@ -3,6 +3,8 @@ package dev.leasehold.daemon.libvirt;
 
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.SshKeys;
+import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.linux.SystemProgram;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -19,6 +21,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.stream.Collectors;
 
 /**
  * Gives this host an ssh key for migrations, and lets the other members of the cluster log in with
@@ -45,6 +48,7 @@ final class SshAccess {
   private final Path sshdDirectory;
   private final Path runtimeDirectory;
   private final SystemProgram program;
+  private final EventLog events;
   private volatile Optional<SshKeys> published = Optional.empty();
   private List<String> sealedWith = List.of();
 
@@ -58,16 +62,18 @@ final class SshAccess {
       Path rootsDirectory,
       Path sshdDirectory,
       Path runtimeDirectory,
-      SystemProgram program) {
+      SystemProgram program,
+      EventLog events) {
     this.host = host;
     this.rootsDirectory = rootsDirectory;
     this.sshdDirectory = sshdDirectory;
     this.runtimeDirectory = runtimeDirectory;
     this.program = program;
+    this.events = events;
   }
 
   /** Creates the access of the real host. */
-  static SshAccess here(String host) {
+  static SshAccess here(String host, EventLog events) {
     SystemProgram outsideSandbox =
         arguments -> {
           List<String> command =
@@ -77,7 +83,12 @@ final class SshAccess {
         };
     Path home = Path.of(System.getProperty("user.home"));
     return new SshAccess(
-        host, home.resolve(".ssh"), Path.of("/etc/ssh"), Path.of("/run/leasehold"), outsideSandbox);
+        host,
+        home.resolve(".ssh"),
+        Path.of("/etc/ssh"),
+        Path.of("/run/leasehold"),
+        outsideSandbox,
+        events);
   }
 
   /** The keys for this host's record; empty until it has some. Does not block. */
@@ -182,11 +193,37 @@ final class SshAccess {
   private void run(String action, List<String> arguments) throws IOException {
     List<String> all = new ArrayList<>(List.of(action));
     all.addAll(arguments);
-    if (program.run(all.toArray(String[]::new)).isEmpty()) {
+    List<String> before = admitted();
+    boolean hasFailed = program.run(all.toArray(String[]::new)).isEmpty();
+    recordLogins(before, admitted());
+    if (hasFailed) {
       throw new IOException(
           "\"%s %s\" has failed to change %s, and the journal says why"
               .formatted(SshKeys.PROGRAM, action, rootsDirectory));
     }
+  }
+
+  /** Records how the lines of {@code authorized_keys} have changed, if they have. */
+  private void recordLogins(List<String> before, List<String> after) {
+    Map<String, Object> facts = new TreeMap<>();
+    facts.put("added", hostsOnlyIn(after, before));
+    facts.put("removed", hostsOnlyIn(before, after));
+    facts.values().removeIf(""::equals);
+    if (!facts.isEmpty()) {
+      List<String> changes = new ArrayList<>();
+      facts.forEach((change, hosts) -> changes.add(change + " for " + hosts));
+      String message =
+          "ssh logins as root to this host's libvirt were " + String.join(", and ", changes);
+      events.ofCluster(EventName.SSH_LOGINS_CHANGED, facts, message);
+    }
+  }
+
+  /** Names the hosts of the logins that the others lack. A login ends with its host's name. */
+  private static String hostsOnlyIn(List<String> logins, List<String> others) {
+    return logins.stream()
+        .filter(line -> !others.contains(line))
+        .map(line -> line.substring(line.lastIndexOf(' ') + 1))
+        .collect(Collectors.joining(", "));
   }
 
   private Path ours(String name) {

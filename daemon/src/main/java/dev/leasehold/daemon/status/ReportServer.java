@@ -3,7 +3,9 @@ package dev.leasehold.daemon.status;
 
 import dev.leasehold.console.FailureMessages;
 import dev.leasehold.console.HolderNames;
+import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.Notifier;
+import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.RateLimiter;
@@ -19,6 +21,7 @@ import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.status.StatusSocket;
+import dev.leasehold.report.status.UserCommand;
 import dev.leasehold.report.verdict.DaemonStanding;
 import dev.leasehold.report.verdict.StopOutcomes;
 import java.io.IOException;
@@ -28,6 +31,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -145,6 +149,10 @@ public final class ReportServer implements AutoCloseable {
       Optional<String> failure = test(notifier, client.peer().uid());
       return Optional.of(() -> new StatusSocket.TestOutcome(failure));
     }
+    Optional<UserCommand> command = UserCommand.parse(request);
+    if (command.isPresent()) {
+      return record(command.get(), client.peer().uid(), status.daemon().context().events());
+    }
     if (request.equals(StatusSocket.RENEWALS)) {
       return Optional.of(status::renewalRecords);
     }
@@ -160,6 +168,27 @@ public final class ReportServer implements AutoCloseable {
 
   private static boolean isPage(String request) {
     return request.equals(StatusSocket.PAGE) || request.equals(StatusSocket.HIDDEN_PAGE);
+  }
+
+  /** Records a command. Any user but root could forge the history, and gets no answer. */
+  static Optional<Supplier<?>> record(UserCommand command, int uid, EventLog events) {
+    if (uid != Account.ROOT.uid()) {
+      return Optional.empty();
+    }
+    EventName name =
+        command.exitCode().isEmpty() ? EventName.COMMAND_RUN : EventName.COMMAND_FAILED;
+    Map<String, Object> facts = new LinkedHashMap<>();
+    facts.put("user", command.user());
+    facts.put("command", command.typed());
+    command.exitCode().ifPresent(code -> facts.put("exit_code", code));
+    if (command.guests().isEmpty()) {
+      events.ofCluster(name, facts, command.message());
+    }
+    for (String guest : command.guests()) {
+      facts.put("guest", guest);
+      events.ofCluster(name, facts, command.message());
+    }
+    return Optional.of(() -> true);
   }
 
   /** Sends a test notification for a user, and returns why that has failed. */

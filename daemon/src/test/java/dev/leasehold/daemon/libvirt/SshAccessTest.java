@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.SshKeys;
+import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.SystemProgram;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -31,6 +33,7 @@ class SshAccessTest {
   private final ClusterKey key = ClusterKey.generate();
   private final SshKeys kvm2 = sealed(key, "KVM2", "LOGIN2", NOW);
   private final List<String> actions = new ArrayList<>();
+  private final EventLog events = new EventLog(new LinuxClock(), (_, _) -> {});
   private Path authorized;
   private SshAccess access;
 
@@ -50,7 +53,8 @@ class SshAccessTest {
             arguments -> {
               actions.add(arguments[0]);
               return run("", arguments);
-            });
+            },
+            events);
   }
 
   @Test
@@ -73,6 +77,10 @@ class SshAccessTest {
     assertThat(Files.getPosixFilePermissions(target))
         .isEqualTo(PosixFilePermissions.fromString("rw-r-----"));
     assertThat(directory.resolve("leasehold")).doesNotExist();
+    assertThat(events.last().reversed())
+        .extracting(it -> it.message().replace("ssh logins as root to this host's libvirt ", ""))
+        .containsExactly(
+            "were added for kvm1, kvm2", "were removed for kvm2", "were removed for kvm1");
   }
 
   @Test

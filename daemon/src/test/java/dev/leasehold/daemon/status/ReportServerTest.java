@@ -6,20 +6,26 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.Notifier;
+import dev.leasehold.daemon.files.DaemonEvent;
+import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.status.StatusSocket;
+import dev.leasehold.report.status.UserCommand;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -42,7 +48,26 @@ class ReportServerTest {
     return directory.resolve("status.sock");
   }
 
-  /** The report is much larger than the buffer of a socket. */
+  @Test
+  void onlyRootMayRecordACommandAndEachNamedGuestGetsAnEvent() {
+    EventLog events = new EventLog(new LinuxClock(), (_, _) -> {});
+    String line =
+        new UserCommand("alice", "leasehold home a 'b c'", List.of("a", "b c"), OptionalInt.of(1))
+            .line();
+    assertThat(UserCommand.parse(line.substring(0, line.length() - 1))).isEmpty();
+    UserCommand command = UserCommand.parse(line).orElseThrow();
+
+    assertThat(ReportServer.record(command, 107, events)).isEmpty();
+    assertThat(events.last()).isEmpty();
+
+    assertThat(ReportServer.record(command, 0, events)).isPresent();
+    assertThat(events.last())
+        .allMatch(it -> it.is(EventName.COMMAND_FAILED) && it.fact("user").equals("alice"))
+        .noneMatch(DaemonEvent::notifies)
+        .extracting(it -> it.fact("guest"))
+        .containsExactly("b c", "a");
+  }
+
   @Test
   void onlyRootMayRunTheNotifyCommand() {
     Optional<Notifier> notifier =
@@ -53,6 +78,7 @@ class ReportServerTest {
         .contains("without a notify_command");
   }
 
+  /** The report is much larger than the buffer of a socket. */
   @Test
   void aClientThatDoesNotReadKeepsNobodyFromTheWholeReport() throws IOException {
     Report.Builder builder = new Report.Builder("kvm1");

@@ -112,6 +112,15 @@ public final class StatusSocket {
   }
 
   /**
+   * Has the daemon record a command as an event.
+   *
+   * @throws IOException if the daemon has not confirmed that. It does so only for root
+   */
+  public static void record(Path sanlockSocket, UserCommand command) throws IOException {
+    String _ = requireAnswer(exchange(sanlockSocket, command.line(), LIMIT));
+  }
+
+  /**
    * What a command asks of the daemon.
    *
    * @param store the path of the store that the command is about
