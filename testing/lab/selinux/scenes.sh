@@ -60,13 +60,15 @@ install_rpms() { # HOST
   on "$1" 'rpm --upgrade --replacepkgs --nodeps packages/*.rpm'
 }
 
-scene_setup() { # The README's commands, under running guests, and the manual's example of a notify_command.
+scene_setup() { # The README's commands, under running guests, and a notify_command that sends mail.
   local host
   install_rpms kvm1 &
   install_rpms kvm2
   wait $!
   for host in "${hosts[@]}"; do
-    grep "^    notify_command = .*| mail " "$here/../../docs/reference/configuration.md" | on $host 'cat >>/etc/leasehold/leasehold.conf.private'
+    on $host 'cat >>/etc/leasehold/leasehold.conf.private' <<'END'
+notify_command = 'echo "See leasehold events" | mail -s "$LEASEHOLD_HOST: $LEASEHOLD_TEXT" root'
+END
   done
   on kvm1 leasehold setup --yes $store
   on kvm1 leasehold key export | on kvm2 leasehold key import
@@ -119,7 +121,7 @@ scene_migration() { # kvm1 is drained, and gets its guest back.
 
 await_mail() { await_output "$1" 'grep -h -A 2 ^Subject: /var/mail/*' "Subject: $1: $2" 120; } # HOST PATTERN
 
-scene_notification() { # The manual's example delivers a mail.
+scene_notification() { # The notify_command delivers a mail.
   local host
   for host in "${hosts[@]}"; do
     on $host leasehold test-notify

@@ -76,7 +76,7 @@ module Leasehold =
                   | /restart_wait|memory_overcommit/
   let own_texts   = texts
                   | /watchdog_device|host_name|sanlock_socket|virtlockd_socket/
-                  | /libvirt_uri|fence_command|fence_hosts|notify_command/
+                  | /libvirt_uri|fence_command|fence_hosts|notify_mail|notify_command/
                   | /metrics_listen|metrics_names|restart_first|local_directories/
                   | /witness_listen|migrate_uri|migrate_options/
 

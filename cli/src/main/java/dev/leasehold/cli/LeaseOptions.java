@@ -36,6 +36,7 @@ final class LeaseOptions {
       options.put(DaemonOption.GRACE_PERIOD, leases.gracePeriod());
     }
     leases.hostName().ifPresent(name -> options.put(DaemonOption.OUR_HOST_NAME, name));
+    leases.notifyMail().ifPresent(it -> options.put(DaemonOption.NOTIFY_MAIL, it));
     leases.notifyCommand().ifPresent(it -> options.put(DaemonOption.NOTIFY_COMMAND, it));
     // Without the virtlockd socket, the lease directory may belong to another daemon.
     leases

@@ -229,7 +229,7 @@ class LibvirtToolRuns {
     mountFuse(kvm1, "/srv/nas");
 
     kvm1.until(
-        "echo y | script -qec '%s --pool /srv/nas/images' /dev/null"
+        "(echo; echo y) | script -qec '%s --pool /srv/nas/images' /dev/null"
             .formatted(HostPair.SETUP.replace(" --yes", "")));
     kvm1.ok(install + "after");
 

@@ -4,13 +4,15 @@ package dev.leasehold.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** The manual's {@code notify_command} for mail, with real mailers under a real systemd. */
+/**
+ * Notifications by {@code notify_mail} and {@code notify_command}, with real mailers under a real
+ * systemd.
+ */
 @NeedsRoot
 @Execution(ExecutionMode.CONCURRENT)
 class MailRuns {
@@ -19,28 +21,24 @@ class MailRuns {
       "leasehold status --no-wait | grep notify_fails | grep -v 'is over'";
 
   @Test
-  void theExampleOfTheManualDeliversThroughEximAndPostfix() throws Exception {
+  void mailIsDeliveredThroughEximAndPostfix() throws Exception {
     Path directory = DebianHost.directory("mail", "");
-    Files.writeString(directory.resolve("share/example"), example() + "\n");
     try (DebianHost host = DebianHost.boot(directory, "kvm1", "trixie-mail")) {
       host.ok(
           """
           set -e; install-packages /mnt/share/leasehold*.deb
           echo '127.0.1.1 kvm1' >>/etc/hosts
           echo 'io_timeout = 3' >>/etc/leasehold/leasehold.conf
-          cat /mnt/share/example >>/etc/leasehold/leasehold.conf.private
+          echo 'notify_command = "! test -e /root/hook || . /root/hook"' >>/etc/leasehold/leasehold.conf.private
           systemctl stop exim4 # A run of its queue would make up for a delivery that was killed.
           """);
-      host.until("leasehold setup --yes --accept shared --accept watchdog /mnt/share/leases");
-      assertDelivery(host, "Exim");
+      host.until(
+          "leasehold setup --yes --mail root --accept shared --accept watchdog /mnt/share/leases");
+      assertDelivery(host, "root", "Exim");
       assertThat(host.type("runuser -u nobody -- " + TEST).code()).isEqualTo(77);
 
-      // This mailer fails, and leaves a process behind that systemd must kill after a minute.
-      host.ok(
-          """
-          printf '#!/bin/sh\\ncat >/dev/null\\nsetsid sleep 4711 &\\necho no route; exit 7\\n' >/usr/local/bin/mail
-          chmod 755 /usr/local/bin/mail
-          """);
+      // This command fails, and leaves a process behind that systemd must kill after a minute.
+      host.ok("echo 'setsid sleep 4711 & echo no route; exit 7' >/root/hook");
       Tool.Result failed = host.type(TEST);
       assertThat(failed.out()).contains("exit code 7, no route");
       assertThat(failed.code()).isEqualTo(1);
@@ -49,28 +47,24 @@ class MailRuns {
 
       host.ok(
           """
-          set -e; rm /usr/local/bin/mail
+          set -e; rm /root/hook
           echo 'postfix postfix/main_mailer_type select Local only' | debconf-set-selections
           DEBIAN_FRONTEND=noninteractive apt-get -qq -y --no-install-recommends install postfix
           systemctl start postfix; rm /var/mail/*
           """);
-      assertDelivery(host, "Postfix");
+      assertThat(host.ok("leasehold settings notify_mail root@localhost"))
+          .contains("in effect on kvm1");
+      host.until(TEST);
+      assertDelivery(host, "root@localhost", "Postfix");
       host.until("! " + PROBLEM);
       host.until("! pgrep -fx 'sleep 4711'");
     }
   }
 
-  private static String example() throws Exception {
-    return Files.readAllLines(Tool.SOURCES.resolve("docs/reference/configuration.md")).stream()
-        .map(String::strip)
-        .filter(line -> line.startsWith("notify_command = ") && line.contains("| mail "))
-        .findFirst()
-        .orElseThrow();
-  }
-
-  private static void assertDelivery(DebianHost host, String mailer) throws Exception {
-    host.ok(TEST);
-    assertThat(host.until("grep -hz 'Subject: kvm1: this is a test' /var/mail/*")).contains(mailer);
+  private static void assertDelivery(DebianHost host, String address, String mailer)
+      throws Exception {
+    assertThat(host.until("grep -hz 'Subject: Leasehold warning: this is a test' /var/mail/*"))
+        .contains("To: " + address, mailer);
   }
 
   private static void assertThatTheFailureCanBeMuted(DebianHost host) throws Exception {

@@ -82,9 +82,9 @@ class TutorialRuns {
       verifyStorage(kvm1, kvm2);
       String setup = commands("not run, it changes the host");
       kvm1.connectTo(kvm2);
-      setUp(kvm1, setup + " --local /var/lib/libvirt/images", "");
+      setUp(kvm1, setup + " --local /var/lib/libvirt/images", "\n"); // No mail address.
       kvm2.standInForSshTo(kvm1);
-      setUp(kvm2, setup + " --local /var/lib/libvirt/images", "kvm1\n");
+      setUp(kvm2, setup + " --local /var/lib/libvirt/images", "\nkvm1\n");
       assertThat(kvm1.ok("leasehold ha")).contains("all guests have HA");
       kvm1.until("leasehold key | grep '^kvm2 '");
       String check = commands("not run, it looks at the host");

@@ -447,7 +447,7 @@ public final class ProblemText {
               "check that its file system is writable and has free space");
       case NOTIFY_FAILS ->
           new Words(
-              "notify_command has failed (" + cause + "), so alarms may reach nobody",
+              "a notification has failed (" + cause + "), so alarms may reach nobody",
               Remedy.of("to see why, run as root").run("leasehold test-notify"));
       case DAEMON_ENDING ->
           new Words(

@@ -66,10 +66,10 @@ import picocli.CommandLine.Parameters;
         """
         The settings io_timeout, watchdog_fire_timeout, lease_identity,
         restart_guests, reboot_wait, outage_tolerance, isolation_tolerance,
-        restart_first, restart_wait and memory_overcommit must be the same on all
-        hosts. They are kept once, in the lease store, and override each host's
-        leasehold.conf. Without operands, the command shows them, and the values
-        that each host has in effect.
+        restart_first, restart_wait, memory_overcommit and notify_mail are kept
+        once, in the lease store, and override each host's leasehold.conf. Without
+        operands, the command shows them, and the values that each host has in
+        effect.
 
         With KEY and VALUE it changes one; run that as root on one host. The value
         "unset" leaves the key to each host's file. Each host takes the new value by
@@ -77,8 +77,8 @@ import picocli.CommandLine.Parameters;
         and names the hosts that have not done so yet. A host takes a new io_timeout
         only when its daemon is stopped and started while it has no guests.
 
-        In a cluster, a change needs the cluster key. restart_guests needs a cluster,
-        and cannot be unset.
+        In a cluster, a change needs the cluster key. notify_mail and restart_guests
+        need a cluster, and restart_guests cannot be unset.
         """,
     footer =
         """
@@ -121,6 +121,13 @@ public final class SettingsCommand extends Subcommand implements Audited {
       Key key = key(operands.getFirst());
       if (key == Key.RESTART_GUESTS) {
         requireHaDefault(config, operands.getLast());
+      }
+      if (key == Key.NOTIFY_MAIL && !Configuration.isMember(config)) {
+        throw new Failure(
+            ExitCode.BAD_CONFIGURATION,
+            "a host with only locks keeps its own mail address\n"
+                + "Run on each host: leasehold setup --mail ADDRESS "
+                + config.diskLeaseDir());
       }
       set(config, key, operands.getLast(), terminal);
       if (operands.getLast().equals(UNSET)) {
@@ -277,7 +284,8 @@ public final class SettingsCommand extends Subcommand implements Audited {
   private static String change(
       LeaseholdConfig config, LeaseStore store, Key key, String value, Terminal terminal)
       throws Failure, IOException {
-    if (!ClusterKey.exists(ClusterKey.FILE) && (key == Key.RESTART_GUESTS || isSealed(store))) {
+    boolean needsSeal = key == Key.RESTART_GUESTS || key == Key.NOTIFY_MAIL;
+    if (!ClusterKey.exists(ClusterKey.FILE) && (needsSeal || isSealed(store))) {
       ClusterKey _ = ClusterKey.read(ClusterKey.FILE); // This fails, and says how to get the key.
     }
     SealedSettings.Accepted accepted = accepted(store);
@@ -343,7 +351,7 @@ public final class SettingsCommand extends Subcommand implements Audited {
       text += new SettingWait(config, Key.WATCHDOG_FIRE_TIMEOUT, seconds).laggards(hosts);
     }
     boolean hasLaggards = !wait.laggards(hosts).isEmpty();
-    if (hasLaggards && key == Key.RESTART_GUESTS) {
+    if (hasLaggards && (key == Key.RESTART_GUESTS || key == Key.NOTIFY_MAIL)) {
       text += "Each host needs the cluster key; \"leasehold key\" says whether it has it.\n";
     }
     if (hasLaggards && key == Key.LEASE_IDENTITY) {

@@ -24,6 +24,7 @@ import dev.leasehold.ha.host.HostConnections;
 import dev.leasehold.libvirt.check.ConfinementCheck;
 import dev.leasehold.libvirt.check.Doctor;
 import dev.leasehold.libvirt.check.HostEnvironment;
+import dev.leasehold.libvirt.check.MailCheck;
 import dev.leasehold.libvirt.check.OutageCheck;
 import dev.leasehold.libvirt.check.SecretsCheck;
 import dev.leasehold.libvirt.check.SwitchCheck;
@@ -108,6 +109,7 @@ public final class CheckCommand extends Subcommand {
     HostEnvironment host = Configuration.host(() -> hostId(leases));
     List<CheckResult> findings = new ArrayList<>(Doctor.examine(host, files, directory));
     ConfinementCheck.of(host.root()).ifPresent(findings::add);
+    MailCheck.of(host.root(), files.config()).ifPresent(findings::add);
     findings.addAll(SecretsCheck.of(files));
     SecretsCheck.ofPrivateFile(configuration.file()).ifPresent(findings::add);
     findings.addAll(SecretsCheck.ofPrivateDirectory(configuration.file()));

@@ -20,11 +20,10 @@ import picocli.CommandLine.Command;
     header = "send a test notification",
     description =
         """
-        Makes the daemon of this host run its notify_command, in the same way as for
-        an alarm, with the event "test" and the level "warning". Run this as root.
-        The daemon reads notify_command at its start, so restart it after a change.
+        Makes the daemon of this host send a mail to notify_mail and run its
+        notify_command, with the event "test" and the level "warning". Run this as root.
 
-        The exit code is 0 if notify_command has succeeded, and 1 if it has not.
+        The exit code is 1 if one of them has failed, or if neither is set.
         """,
     footer =
         """
@@ -50,10 +49,10 @@ public final class TestNotifyCommand extends Subcommand {
     if (failure.isPresent()) {
       throw new Failure(
           ExitCode.NO,
-          "no notification was sent: %s\nCheck notify_command in /etc/leasehold/leasehold.conf.private. After a change, run: systemctl restart leasehold"
+          "the test has failed: %s\nMail needs a mailer, such as the package postfix, and an address: leasehold settings notify_mail ADDRESS\nAfter a change of notify_command in /etc/leasehold/leasehold.conf.private, run: systemctl restart leasehold"
               .formatted(Printable.line(failure.get())));
     }
-    terminal.print("notify_command has succeeded. Check that the notification has arrived.\n");
+    terminal.print("A test notification was sent. Check that it has arrived.\n");
     return ExitCode.OK.number();
   }
 }

@@ -19,8 +19,10 @@ import java.util.Optional;
  *
  * @param key the cluster key from a file
  * @param join the host from which ssh fetches the key
+ * @param mail the address to which alarms are to be mailed
  */
-record Choices(SetupOptions options, Optional<ClusterKey> key, Optional<String> join) {
+record Choices(
+    SetupOptions options, Optional<ClusterKey> key, Optional<String> join, Optional<String> mail) {
 
   static Choices of(SetupOptions options) throws Failure {
     Optional<String> keyFile = options.keyFile;
@@ -28,9 +30,12 @@ record Choices(SetupOptions options, Optional<ClusterKey> key, Optional<String> 
       throw new UsageException(
           "--locks-only contradicts --cluster, --join and --key-file, which are for a cluster");
     }
+    if (options.mail.isPresent() && !MailPart.isAddress(options.mail.get())) {
+      throw new UsageException("--mail takes one mail address, or \"root\"");
+    }
     Optional<ClusterKey> key =
         keyFile.isEmpty() ? Optional.empty() : Optional.of(keyIn(keyFile.get()));
-    return new Choices(options, key, Optional.empty()).joining(options.join);
+    return new Choices(options, key, Optional.empty(), options.mail).joining(options.join);
   }
 
   /** Whether a person confirms the plan. */
@@ -50,7 +55,12 @@ record Choices(SetupOptions options, Optional<ClusterKey> key, Optional<String> 
           "\"%s\" is neither the name nor the address of a host"
               .formatted(Printable.line(host.get())));
     }
-    return new Choices(options, key, host);
+    return new Choices(options, key, host, mail);
+  }
+
+  /** Returns these choices with the mail address that a person has given. */
+  Choices mailing(Optional<String> address) {
+    return new Choices(options, key, join, address);
   }
 
   private static ClusterKey keyIn(String file) throws Failure {

@@ -148,6 +148,9 @@ public final class SetupCommand extends Subcommand implements Audited {
         && KeyPart.hasNobodyToAskYet(site, choices)) {
       site = settling.awaitFounder(site);
     }
+    if (asks && choices.mail().isEmpty() && recovery.stillAwaited().isEmpty()) {
+      choices = choices.mailing(MailPart.ask(site, ModePart.choose(site, choices), terminal::ask));
+    }
     while (true) {
       Mode mode = ModePart.choose(site, choices);
       // The question comes before the list of hosts, whose names may be forged.
@@ -178,7 +181,13 @@ public final class SetupCommand extends Subcommand implements Audited {
       }
       plan.execute(terminal, settling::awaitJoin);
       if (!plan.isAbandoned()) {
-        return finish(plan, settling, recovery.stillAwaited().orElse(List.of()), terminal);
+        List<String> awaited = recovery.stillAwaited().orElse(List.of());
+        int code = finish(plan, settling, awaited, terminal);
+        if (awaited.isEmpty() && plan.toDo().isEmpty()) {
+          terminal.print(
+              MailPart.conclude(machine, mode, config, Configuration.readUsual().config()));
+        }
+        return code;
       }
       terminal.print("Another host has just created the cluster, so this host joins it.\n");
       site = settling.awaitFounder(site);
@@ -198,10 +207,12 @@ public final class SetupCommand extends Subcommand implements Audited {
     WatchdogPart.addTo(plan, site, choices);
     if (mode == Mode.LOCKS_ONLY) {
       ModePart.noteLocksOnly(plan, site, choices);
+      MailPart.addTo(plan, site, choices, mode);
       return plan;
     }
     KeyPart.addTo(plan, site, choices);
     HaPart.addTo(plan, site, choices);
+    MailPart.addTo(plan, site, choices, mode);
     FirewallPart.addTo(plan, site, choices);
     if (StorePart.getsLeaseholdFormat(site, choices, mode)) {
       LockRecoveryPart.addTo(plan, site, choices);
@@ -256,6 +267,7 @@ public final class SetupCommand extends Subcommand implements Audited {
     FirewallPart.addRemovalTo(plan, machine);
     LockRecoveryPart.addRemovalTo(plan, machine);
     SshPart.addRemovalTo(plan, machine);
+    MailPart.addRemovalTo(plan, machine);
     terminal.print(plan.text());
     if (plan.isEmpty()) {
       return ExitCode.OK.number();

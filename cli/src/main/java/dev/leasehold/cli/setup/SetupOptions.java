@@ -55,6 +55,12 @@ final class SetupOptions {
   Optional<String> keyFile = Optional.empty();
 
   @Option(
+      names = "--mail",
+      paramLabel = "ADDRESS",
+      description = "Mail the alarms of the cluster to this address, and send a test.")
+  Optional<String> mail = Optional.empty();
+
+  @Option(
       names = "--local",
       paramLabel = "DIRECTORY",
       description =

@@ -215,6 +215,12 @@ record SiteSurvey(
     }
   }
 
+  /** Whether this host has the key, and can change the cluster's settings without dropping any. */
+  boolean canSealSettings() throws IOException {
+    SealedSettings sealed = SealedSettings.of(store.records(), machine.keyFile());
+    return sealed.key().isPresent() && sealed.acceptedOver(settingsCopy()).refusal().isEmpty();
+  }
+
   /**
    * Copies the cluster's settings, so that a new host has them at the first start of its daemon.
    * That daemon reports what is refused.

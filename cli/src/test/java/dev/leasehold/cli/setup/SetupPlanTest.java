@@ -10,6 +10,7 @@ import dev.leasehold.cluster.StoreFormat;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.host.Mode;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.cluster.store.LockspaceSnapshot;
@@ -20,6 +21,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -94,6 +96,41 @@ class SetupPlanTest {
     kvm1.write("/dev/watchdog", "");
     kvm1.answer("ufw status verbose", UFW + "7655/udp   ALLOW IN   Anywhere\n");
     assertThat(kvm1.plan("yes").text()).isEqualTo("Nothing is to be changed on this host.\n");
+  }
+
+  @Test
+  void theClusterIsAskedOnceForItsMailAddressAndEachNewHostSendsATest() throws Exception {
+    Iterator<String> answers = List.of("y", " ops@example.org ").iterator();
+    assertThat(MailPart.ask(kvm1.site(), Mode.CLUSTER, _ -> Optional.of(answers.next())))
+        .contains("ops@example.org");
+    LeaseholdConfig before = kvm2.site().config();
+    foundCluster();
+    assertThat(MailPart.conclude(kvm1.machine, Mode.CLUSTER, before, kvm1.site().config()))
+        .contains("leasehold settings notify_mail ADDRESS");
+
+    kvm2.setUp("yes", "mail=other@example.org");
+    assertThat(kvm1.site().keyIds()).as("a host without the key leaves the seal").hasSize(1);
+    assertThat(kvm1.setUp("mail=ops@example.org").restartsDaemon()).isTrue();
+    assertThat(kvm1.plan("mail=ops@example.org").text()).doesNotContain("mail");
+    assertThat(MailPart.ask(kvm2.site(), Mode.CLUSTER, _ -> Optional.of("root"))).isEmpty();
+
+    kvm2.setUp("join=kvm1");
+    assertThat(kvm2.hasHa()).isTrue();
+    LeaseholdConfig after = kvm2.site().config();
+    assertThat(MailPart.conclude(kvm2.machine, Mode.CLUSTER, before, after)).contains("postfix");
+    kvm2.write("/usr/sbin/sendmail", "");
+    kvm2.answer("leasehold test-notify", "");
+    assertThat(MailPart.conclude(kvm2.machine, Mode.CLUSTER, before, after))
+        .startsWith("A test mail was sent to ops@example.org");
+    assertThat(MailPart.conclude(kvm2.machine, Mode.CLUSTER, after, after)).isEmpty();
+  }
+
+  @Test
+  void aHostWithOnlyLocksKeepsItsMailAddressInItsOwnFile() throws Exception {
+    createLocksOnlySite();
+    kvm2.setUp("locks-only", "mail=root");
+    assertThat(kvm2.site().config().notifyMail()).contains("root");
+    assertThat(kvm2.site().settings().notifyMail()).isEmpty();
   }
 
   @Test

@@ -46,7 +46,8 @@ public record ClusterSettings(
           Key.ISOLATION_TOLERANCE,
           Key.RESTART_FIRST,
           Key.RESTART_WAIT,
-          Key.MEMORY_OVERCOMMIT);
+          Key.MEMORY_OVERCOMMIT,
+          Key.NOTIFY_MAIL);
 
   /** The settings of a cluster that sets nothing. */
   public static final ClusterSettings NONE = new ClusterSettings(Map.of());
@@ -95,18 +96,19 @@ public record ClusterSettings(
 
   /** Returns a configuration's value for each key that a cluster can set. */
   public static ClusterSettings allOf(LeaseholdConfig config) {
-    return new ClusterSettings(
-        Map.of(
-            Key.IO_TIMEOUT, Integer.toString(config.ioTimeout()),
-            Key.WATCHDOG_FIRE_TIMEOUT, Integer.toString(config.watchdogFireTimeout()),
-            Key.LEASE_IDENTITY, config.leaseIdentity().name().toLowerCase(Locale.ROOT),
-            Key.RESTART_GUESTS, config.restarts().guests().name().toLowerCase(Locale.ROOT),
-            Key.REBOOT_WAIT, Long.toString(config.maintenance().rebootWait().toSeconds()),
-            Key.OUTAGE_TOLERANCE, Long.toString(config.outages().tolerance().toSeconds()),
-            Key.ISOLATION_TOLERANCE, Long.toString(config.outages().isolation().toSeconds()),
-            Key.RESTART_FIRST, String.join(" ", config.restarts().first()),
-            Key.RESTART_WAIT, Long.toString(config.restarts().groupWait().toSeconds()),
-            Key.MEMORY_OVERCOMMIT, Integer.toString(config.restarts().overcommit())));
+    Map<Key, String> all = new HashMap<>();
+    all.put(Key.IO_TIMEOUT, Integer.toString(config.ioTimeout()));
+    all.put(Key.WATCHDOG_FIRE_TIMEOUT, Integer.toString(config.watchdogFireTimeout()));
+    all.put(Key.LEASE_IDENTITY, config.leaseIdentity().name().toLowerCase(Locale.ROOT));
+    all.put(Key.RESTART_GUESTS, config.restarts().guests().name().toLowerCase(Locale.ROOT));
+    all.put(Key.REBOOT_WAIT, Long.toString(config.maintenance().rebootWait().toSeconds()));
+    all.put(Key.OUTAGE_TOLERANCE, Long.toString(config.outages().tolerance().toSeconds()));
+    all.put(Key.ISOLATION_TOLERANCE, Long.toString(config.outages().isolation().toSeconds()));
+    all.put(Key.RESTART_FIRST, String.join(" ", config.restarts().first()));
+    all.put(Key.RESTART_WAIT, Long.toString(config.restarts().groupWait().toSeconds()));
+    all.put(Key.MEMORY_OVERCOMMIT, Integer.toString(config.restarts().overcommit()));
+    all.put(Key.NOTIFY_MAIL, config.notifyMail().orElse(""));
+    return new ClusterSettings(all);
   }
 
   /** Parses the fields of a record, except for its mutes: see {@link #withMutesOf}. */
@@ -203,16 +205,20 @@ public record ClusterSettings(
     return Optional.ofNullable(values.get(Key.RESTART_GUESTS));
   }
 
+  /** The cluster's {@code notify_mail}, if it sets one. */
+  public Optional<String> notifyMail() {
+    return Optional.ofNullable(values.get(Key.NOTIFY_MAIL));
+  }
+
   /** Whether these settings make the hosts take part in failover. */
   public boolean switchesHaOn() {
     return !restartGuests().orElse("none").equals("none");
   }
 
-  /** Returns these settings with the {@code restart_guests} of other settings. */
-  public ClusterSettings withRestartGuestsOf(ClusterSettings other) {
+  /** Returns these settings with the value that other settings have for a key. */
+  public ClusterSettings withValueOf(Key key, ClusterSettings other) {
     Map<Key, String> next = new HashMap<>(values);
-    next.remove(Key.RESTART_GUESTS);
-    other.restartGuests().ifPresent(value -> next.put(Key.RESTART_GUESTS, value));
+    next.compute(key, (_, _) -> other.values.get(key));
     return new ClusterSettings(next, fireTimeoutBeforeFast, 0, mutes);
   }
 

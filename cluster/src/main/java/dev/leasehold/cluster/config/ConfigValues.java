@@ -108,6 +108,7 @@ final class ConfigValues {
         text(Key.LIBVIRT_URI).orElse("qemu:///system"),
         text(Key.FENCE_COMMAND).filter(command -> !command.isBlank()),
         tokens(Key.FENCE_HOSTS),
+        text(Key.NOTIFY_MAIL).filter(address -> !address.isEmpty()),
         text(Key.NOTIFY_COMMAND).filter(command -> !command.isBlank()),
         served(Key.METRICS_LISTEN, ""),
         tokens(Key.METRICS_NAMES),

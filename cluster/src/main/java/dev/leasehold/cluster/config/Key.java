@@ -44,6 +44,7 @@ public enum Key {
   OUTAGE_TOLERANCE(false, KeyType.whole(0, 1800)),
   ISOLATION_TOLERANCE(false, KeyType.whole(0, 1200)),
   WITNESS_LISTEN(false, KeyType.TEXT),
+  NOTIFY_MAIL(false, KeyType.MAIL_ADDRESS),
   NOTIFY_COMMAND(false, KeyType.TEXT),
   METRICS_LISTEN(false, KeyType.TEXT),
   METRICS_NAMES(false, KeyType.TEXT);

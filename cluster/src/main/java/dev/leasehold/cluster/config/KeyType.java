@@ -22,6 +22,12 @@ record KeyType(String accepted, Predicate<ConfValue> accepts) {
               Stream.of(paths.split("\\s+", -1))
                   .allMatch(path -> path.isEmpty() || path.startsWith("/")));
 
+  /** No such address can be taken for an option, a further header, a program or a file. */
+  static final KeyType MAIL_ADDRESS =
+      text(
+          "one mail address, \"root\" or \"\"",
+          address -> address.matches("|root|\\w[\\w.+=-]{0,63}@\\w[\\w.-]{0,180}"));
+
   /** A whole number from {@code min} to {@code max}. */
   static KeyType whole(long min, long max) {
     return new KeyType(

@@ -42,6 +42,7 @@ import java.util.stream.Collectors;
  * @param libvirtUri the libvirt that is asked to power off guests
  * @param fenceCommand fences an unresponsive host whose disks are wanted
  * @param fenceHosts the hosts that the command may fence, if they are named
+ * @param notifyMail the address to which notifications are mailed
  * @param notifyCommand notifies the administrator of events
  * @param metricsListen {@code HOST:PORT} or {@code unix:PATH}; empty if the metrics are not served
  * @param metricsNames further host names under which the status page may be requested
@@ -71,6 +72,7 @@ public record LeaseholdConfig(
     String libvirtUri,
     Optional<String> fenceCommand,
     List<String> fenceHosts,
+    Optional<String> notifyMail,
     Optional<String> notifyCommand,
     Optional<String> metricsListen,
     List<String> metricsNames,

@@ -265,7 +265,7 @@ public enum ProblemKind {
   /** The journal cannot be written, so no further lease is granted. */
   JOURNAL_UNWRITABLE(WARNING, DAEMON),
 
-  /** The last run of {@code notify_command} has failed. */
+  /** The last mail, or the last run of {@code notify_command}, has failed. */
   NOTIFY_FAILS(WARNING, DAEMON, MAY_BE_MUTED),
 
   /** The daemon was told to exit, and keeps running while leases are in use. */

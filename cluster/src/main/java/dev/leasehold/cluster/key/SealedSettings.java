@@ -2,6 +2,7 @@
 package dev.leasehold.cluster.key;
 
 import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.Records;
 import java.io.IOException;
@@ -92,18 +93,26 @@ public record SealedSettings(Records records, Optional<ClusterKey> key) {
   }
 
   /**
-   * Accepts all settings but a value that switches HA on. Only root may set that value, and a host
-   * without the key cannot tell who has written the record.
+   * Accepts all settings but a value that switches HA on, and a change of the mail address. Only
+   * root may set those, and a host without the key cannot tell who has written the record.
    */
   private static Accepted withoutKey(ClusterSettings found, ClusterSettings copy) {
-    if (found.switchesHaOn() && !found.restartGuests().equals(copy.restartGuests())) {
-      return new Accepted(
-          found.withRestartGuestsOf(copy),
-          Optional.of(
-              "this host ignores the cluster's restart_guests = \"%s\", because this host has no cluster key. Bring it from a host that has it: %s"
-                  .formatted(found.restartGuests().orElseThrow(), ClusterKey.FETCH)));
+    ClusterSettings taken = found.withValueOf(Key.NOTIFY_MAIL, copy);
+    if (found.switchesHaOn()) {
+      taken = taken.withValueOf(Key.RESTART_GUESTS, copy);
     }
-    return new Accepted(found.equals(copy.withSerial(0)) ? copy : found, Optional.empty());
+    List<String> ignored =
+        found.changesFrom(taken).keySet().stream()
+            .map(it -> "%s = \"%s\"".formatted(it.text(), found.values().getOrDefault(it, "")))
+            .toList();
+    if (ignored.isEmpty()) {
+      return new Accepted(found.equals(copy.withSerial(0)) ? copy : found, Optional.empty());
+    }
+    return new Accepted(
+        taken,
+        Optional.of(
+            "this host ignores the cluster's %s, because this host has no cluster key. Bring it from a host that has it: %s"
+                .formatted(String.join(" and ", ignored), ClusterKey.FETCH)));
   }
 
   /**

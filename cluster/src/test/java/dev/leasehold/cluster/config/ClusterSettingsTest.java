@@ -2,6 +2,7 @@
 package dev.leasehold.cluster.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.state.RecordDirectory;
@@ -43,6 +44,25 @@ class ClusterSettingsTest {
     assertThat(member.remarks().toString()).contains("ours:2: watchdog_fire_timeout is ignored");
     assertThat(files("disk_lease_dir = '/mnt/b'" + own).config().watchdogFireTimeout())
         .isEqualTo(90);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "-oQ@x",
+        "a@b\n",
+        "a@b\nBcc: c@d",
+        "a@b,c@d",
+        "a@b c@d",
+        "|id@x",
+        "/etc/x@y",
+        "$(id)@x",
+        "a'@b",
+        "y"
+      })
+  void aMailAddressCarriesNothingElse(String text) {
+    assertThatExceptionOfType(ConfException.class)
+        .isThrownBy(() -> ClusterSettings.NONE.with(Key.NOTIFY_MAIL, Optional.of(text)));
   }
 
   @ParameterizedTest

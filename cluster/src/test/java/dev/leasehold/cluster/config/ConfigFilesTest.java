@@ -58,6 +58,7 @@ class ConfigFilesTest {
                 List.of(),
                 Optional.empty(),
                 Optional.empty(),
+                Optional.empty(),
                 List.of(),
                 new RestartPolicy(RestartPolicy.Scope.NONE, List.of(), 1024),
                 List.of(),
@@ -93,7 +94,7 @@ class ConfigFilesTest {
             fence_command = "off $LEASEHOLD_HOST"; notify_command = 'mail "$LEASEHOLD_TEXT"'
             fence_hosts = "kvm* db1"; local_directories = " /images  /a,b"
             restart_guests = "autostart"; restart_first = "dns db*"; restart_reserve = 0
-            restart_wait = 90; memory_overcommit = 150
+            restart_wait = 90; memory_overcommit = 150; notify_mail = "ops@example.org"
             reboot_wait = 0; migrate_uri = "qemu+tls://{host}/system"; migrate_options = "--tls a,b"
             metrics_listen = "[::1]:9600"; metrics_names = "kvm1 kvm1.example"
             """);
@@ -120,6 +121,7 @@ class ConfigFilesTest {
                 "x:///",
                 Optional.of("off $LEASEHOLD_HOST"),
                 List.of("kvm*", "db1"),
+                Optional.of("ops@example.org"),
                 Optional.of("mail \"$LEASEHOLD_TEXT\""),
                 Optional.of("[::1]:9600"),
                 List.of("kvm1", "kvm1.example"),

@@ -115,6 +115,19 @@ class SealedSettingsTest {
   }
 
   @Test
+  void aForgedRecordNeitherRedirectsNorEndsTheMailOfAnyHost() throws IOException {
+    ClusterSettings copy = new ClusterSettings(Map.of(Key.NOTIFY_MAIL, "ops@example.org"));
+    for (Optional<ClusterKey> own : List.of(Optional.of(key), Optional.<ClusterKey>empty())) {
+      host = new SealedSettings(share, own);
+      new ClusterSettings(Map.of(Key.NOTIFY_MAIL, "thief@example.org")).write(share);
+      assertRefused(copy, "thief@example.org");
+      assertRefused(ClusterSettings.NONE, "thief@example.org");
+      ClusterSettings.NONE.write(share);
+      assertRefused(copy, "notify_mail");
+    }
+  }
+
+  @Test
   void aHostWithoutAKeyTakesNeitherHaNorASerialNumber() throws IOException {
     host = new SealedSettings(share, Optional.empty());
     ON.write(share);

@@ -65,6 +65,8 @@ public enum DaemonOption {
    * daemon has read no leasehold.conf.
    */
   FILES_FIRE_TIMEOUT(' ', "", 0, 0, 3600),
+  /** The address to which notifications are mailed. */
+  NOTIFY_MAIL(' ', "", ""),
   /** The command that notifies the administrator of events. */
   NOTIFY_COMMAND(' ', "", ""),
   /** The directory with the leases of this host's guests, if the daemon serves libvirt. */

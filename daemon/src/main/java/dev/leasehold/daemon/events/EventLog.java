@@ -123,7 +123,7 @@ public final class EventLog implements LeaseListener {
     queues.add(queue);
   }
 
-  /** Forwards further events to {@code notify_command}, with a queue of this capacity. */
+  /** Forwards further events to a notifier, with a queue of this capacity. */
   public void notifyBy(Notifier sender, int capacity) {
     notifier = Optional.of(sender);
     sender.onDelivery(incidents::note);
@@ -150,7 +150,7 @@ public final class EventLog implements LeaseListener {
         .forEach(notifications.orElseThrow()::put);
   }
 
-  /** Returns the notifier; empty if the daemon has no {@code notify_command}. */
+  /** Returns the notifier; empty without {@code notify_mail} and {@code notify_command}. */
   public Optional<Notifier> notifier() {
     return notifier;
   }

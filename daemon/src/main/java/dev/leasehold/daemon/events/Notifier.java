@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
+import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
@@ -14,6 +15,9 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.EnumMap;
+import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -21,11 +25,13 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.SequencedMap;
+import java.util.Set;
 import java.util.function.Consumer;
 
 /**
- * Calls {@code notify_command} for one event after the other. Events are retried until the command
- * succeeds, because the fault that cuts a host off from its storage may also keep it from sending a
+ * Sends one event after the other through the host's channels, {@code notify_mail} and {@code
+ * notify_command}. An event is delivered when all channels have taken it. A channel that fails is
+ * retried, because the fault that cuts a host off from its storage may also keep it from sending a
  * notification. The next text counts the events that were given up. One thread delivers, and may
  * block for minutes; any thread may call {@link #test} and {@link #problem}.
  */
@@ -45,7 +51,8 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
   /** An event that is delivered later than this says when it happened. */
   private static final Duration LATE = Duration.ofMinutes(1);
 
-  private final String command;
+  private final Optional<Mail> mail;
+  private final Optional<String> command;
   private final String host;
   private final Clock clock;
   private final Consumer<String> warning;
@@ -55,6 +62,9 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
    * subject the last error, and the last event after that error.
    */
   private final SequencedMap<String, List<DaemonEvent>> unsent = new LinkedHashMap<>();
+
+  /** The channels that have taken an unsent event, and that a retry therefore skips. */
+  private final Map<DaemonEvent, Set<Key>> taken = new HashMap<>();
 
   /** The event that the queue repeats to ask for a retry. */
   private Optional<DaemonEvent> newest = Optional.empty();
@@ -70,13 +80,19 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
   private volatile Optional<Problem> problem = Optional.empty();
 
   /**
-   * Creates the notifier.
+   * Creates the notifier, which needs at least one of its two channels.
    *
    * @param command the command for /bin/sh
    * @param host the name of this host, for people
    * @param warning takes lines for the log
    */
-  public Notifier(String command, String host, Clock clock, Consumer<String> warning) {
+  public Notifier(
+      Optional<Mail> mail,
+      Optional<String> command,
+      String host,
+      Clock clock,
+      Consumer<String> warning) {
+    this.mail = mail;
     this.command = command;
     this.host = host;
     this.clock = clock;
@@ -92,7 +108,7 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
     caughtUp = listener;
   }
 
-  /** Sets the listener for each event that the command has taken. It must not block. */
+  /** Sets the listener for each event that is delivered. It must not block. */
   void onDelivery(Consumer<DaemonEvent> listener) {
     delivered = listener;
   }
@@ -112,6 +128,7 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
       add(event);
     }
     giveUpSurplus();
+    taken.keySet().retainAll(unsent.values().stream().flatMap(List::stream).toList());
     if (isNew && age(event).compareTo(MAX_EVENT_AGE) > 0) {
       return;
     }
@@ -158,10 +175,13 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
   private boolean deliver(String subject) {
     List<DaemonEvent> events = Objects.requireNonNull(unsent.remove(subject));
     while (!events.isEmpty()) {
-      if (send(events.getFirst(), text(events.getFirst())).isPresent()) {
+      DaemonEvent event = events.getFirst();
+      Set<Key> done = taken.computeIfAbsent(event, _ -> EnumSet.noneOf(Key.class));
+      if (send(event, text(event), done).isPresent()) {
         unsent.putLast(subject, events);
         return false;
       }
+      taken.remove(event);
       delivered.accept(events.removeFirst());
       undelivered = 0;
     }
@@ -173,11 +193,12 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
 
   /** Sends a test notification once, and returns why that has failed. */
   public Optional<String> test() {
-    String text = "this is a test of notify_command, and no alarm";
-    return send(new DaemonEvent(clock.wallTime(), "test", "-", Map.of(), text), text);
+    String text = "this is a test, and no alarm";
+    DaemonEvent event = new DaemonEvent(clock.wallTime(), "test", "-", Map.of(), text);
+    return send(event, text, EnumSet.noneOf(Key.class));
   }
 
-  /** Returns a problem if the last run of the command has failed. */
+  /** Returns a problem if the last notification has failed. */
   public Optional<Problem> problem() {
     return problem;
   }
@@ -189,20 +210,60 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
             || event.facts().containsKey(Facts.text(Problem.Field.REPORTED_BY)));
   }
 
-  /** Runs {@code notify_command}, and returns why it has failed; empty if it has succeeded. */
-  private synchronized Optional<String> send(DaemonEvent event, String text) {
+  /**
+   * Sends an event by mail and by command, and returns why either has failed.
+   *
+   * @param done the channels that have taken the event; they are skipped, and this call adds to
+   *     them
+   */
+  private synchronized Optional<String> send(DaemonEvent event, String text, Set<Key> done) {
+    Map<Key, String> commands = new EnumMap<>(Key.class);
+    mail.ifPresent(it -> commands.put(Key.NOTIFY_MAIL, it.command(level(event), host, text)));
+    command.ifPresent(it -> commands.put(Key.NOTIFY_COMMAND, it));
+    commands.keySet().removeAll(done);
+    List<String> causes = new ArrayList<>();
+    List<String> details = new ArrayList<>();
+    commands.forEach(
+        (channel, script) -> {
+          Optional<Fault> fault = run(script, variables(event, text));
+          if (fault.isEmpty()) {
+            done.add(channel);
+          } else {
+            causes.add(channel.text() + ": " + fault.get().cause());
+            details.add(channel.text() + ": " + fault.get().details());
+          }
+        });
+    if (causes.isEmpty()) {
+      problem = Optional.empty();
+      return Optional.empty();
+    }
+    String failure = String.join("; ", details);
+    if (problem.isEmpty()) {
+      warning.accept("a notification has failed: " + failure);
+    }
+    problem = Optional.of(ProblemKind.NOTIFY_FAILS.problem().because(String.join(", ", causes)));
+    return Optional.of(failure);
+  }
+
+  /**
+   * Why a command has failed.
+   *
+   * @param details has the command's output, which may contain a secret, and stays out of reports
+   */
+  private record Fault(String cause, String details) {}
+
+  private Optional<Fault> run(String script, Map<String, String> variables) {
     String unit = "leasehold-notify-" + clock.bootNanos();
     try (ConfiguredCommand process =
-        new ConfiguredCommand(unit, command, variables(event, text), Children.MAY_FINISH)) {
+        new ConfiguredCommand(unit, script, variables, Children.MAY_FINISH)) {
       ConfiguredCommand.Result result = process.run(MAX_SECONDS, () -> false);
       if (result.succeeded()) {
-        problem = Optional.empty();
         return Optional.empty();
       }
       String cause = result.code().map(code -> "exit code " + code).orElse("it did not finish");
-      return failed(cause, result.failure());
+      return Optional.of(new Fault(cause, result.failure()));
     } catch (IOException e) {
-      return failed("it could not be started", FailureMessages.describe(e));
+      return Optional.of(new Fault("it could not be started", FailureMessages.describe(e)));
     }
   }
 
@@ -226,13 +287,17 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
         "LEASEHOLD_EVENT",
         event.topic(),
         "LEASEHOLD_LEVEL",
-        event.isGoodNews() ? "ok" : event.level().getName().toLowerCase(Locale.ROOT),
+        level(event),
         "LEASEHOLD_ABOUT",
         event.isOfIncident() ? event.fact(DaemonEvent.INCIDENT) : event.about(),
         "LEASEHOLD_HOST",
         host,
         "LEASEHOLD_TEXT",
         text);
+  }
+
+  private static String level(DaemonEvent event) {
+    return event.isGoodNews() ? "ok" : event.level().getName().toLowerCase(Locale.ROOT);
   }
 
   private String text(DaemonEvent event) {
@@ -248,18 +313,5 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
               + "; see \"leasehold events\")";
     }
     return text;
-  }
-
-  /**
-   * Notes a failure, and logs it once until the command works again.
-   *
-   * @param details has the command's output, which may contain a secret, and stays out of reports
-   */
-  private Optional<String> failed(String cause, String details) {
-    if (problem.isEmpty()) {
-      warning.accept("notify_command failed, so nobody was told of an event: " + details);
-    }
-    problem = Optional.of(ProblemKind.NOTIFY_FAILS.problem().because(cause));
-    return Optional.of(details);
   }
 }

@@ -5,12 +5,14 @@ import dev.leasehold.console.FailureMessages;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.events.Mail;
 import dev.leasehold.daemon.events.Notifier;
 import dev.leasehold.daemon.files.DeliveryMark;
 import dev.leasehold.daemon.files.EventFile;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.daemon.log.SlowQueue;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.libvirt.check.MailCheck;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.Threads;
 import java.io.IOException;
@@ -24,13 +26,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * Connects a daemon's events to their file and to {@code notify_command}. A disk that hangs must
- * not delay the start, because nobody renews the leases until this daemon does.
+ * Connects a daemon's events to their file and to the {@link Notifier}. A disk that hangs must not
+ * delay the start, because nobody renews the leases until this daemon does.
  */
 public record EventSetup(Settings settings, DaemonLog log) {
   private static final Duration DISK_TIMEOUT = Duration.ofSeconds(2);
 
-  /** The most events that may wait for the disk, or for {@code notify_command}. */
+  /** The most events that may wait for the disk, or for the notifier. */
   private static final int MAX_EVENTS = 1000;
 
   /** Returns the daemon's event log, which continues that of the previous daemon. */
@@ -38,10 +40,15 @@ public record EventSetup(Settings settings, DaemonLog log) {
     EventLog events = new EventLog(clock, log::log);
     events.incidents().nameHost(nameInReports());
     Optional<String> command = settings.options().text(DaemonOption.NOTIFY_COMMAND);
-    if (command.isPresent()) {
+    Optional<Mail> mail =
+        settings
+            .options()
+            .text(DaemonOption.NOTIFY_MAIL)
+            .map(to -> new Mail(MailCheck.SENDMAIL, to));
+    if (mail.isPresent() || command.isPresent()) {
       String host =
           settings.options().text(DaemonOption.OUR_HOST_NAME).orElseGet(HostName::current);
-      events.notifyBy(new Notifier(command.get(), host, clock, log::warn), MAX_EVENTS);
+      events.notifyBy(new Notifier(mail, command, host, clock, log::warn), MAX_EVENTS);
     }
     CompletableFuture<EventFile> book =
         Threads.supply("leasehold-own-disk", () -> openFiles(events));

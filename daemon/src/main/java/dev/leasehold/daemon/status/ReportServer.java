@@ -197,7 +197,7 @@ public final class ReportServer implements AutoCloseable {
       return Optional.of("only root may send a test notification");
     }
     return notifier.isEmpty()
-        ? Optional.of("the daemon was started without a notify_command")
+        ? Optional.of("the daemon was started without notify_mail and notify_command")
         : notifier.get().test();
   }
 

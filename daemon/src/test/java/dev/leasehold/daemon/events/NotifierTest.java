@@ -13,6 +13,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -25,7 +26,55 @@ class NotifierTest {
   private final List<String> warnings = new ArrayList<>();
 
   private Notifier notifier(String command) {
-    return new Notifier(command, "kvm1", new LinuxClock(), warnings::add);
+    return new Notifier(
+        Optional.empty(), Optional.of(command), "kvm1", new LinuxClock(), warnings::add);
+  }
+
+  /** Returns a notifier whose mailer appends its arguments and each mail to the file "mails". */
+  private Notifier mailing(Optional<String> command) throws Exception {
+    Path sendmail = dir.resolve("sendmail");
+    Files.writeString(sendmail, "#!/bin/sh\n{ echo \"$*\"; cat; } >>" + dir.resolve("mails"));
+    assertThat(sendmail.toFile().setExecutable(true)).isTrue();
+    Mail mail = new Mail(sendmail.toString(), "ops@example.org");
+    return new Notifier(Optional.of(mail), command, "kvm1", new LinuxClock(), warnings::add);
+  }
+
+  @Test
+  void aMailHasAShortSubjectAndTheWholeTextWhichAddsNoHeader() throws Exception {
+    String text =
+        "w\u00e9b '$(id)'\rBcc: x@evil\nBcc: y@evil\n.\n" + "word ".repeat(600) + "remedy";
+    mailing(Optional.empty()).take(begin("guest_down", "critical", text, 0), 0);
+
+    String[] mail = Files.readString(dir.resolve("mails")).split("\n\n", 2);
+    assertThat(mail[0].lines())
+        .startsWith(
+            "-i -- ops@example.org",
+            "To: ops@example.org",
+            "Subject: Leasehold error: w?b '$(id)'?Bcc: x@evil")
+        .noneMatch(line -> line.startsWith("Bcc"));
+    assertThat(mail[1].lines()).allMatch(line -> line.length() < 998);
+    assertThat(mail[1].replace(" \n", " "))
+        .startsWith("w\u00e9b '$(id)'")
+        .contains("word ".repeat(600) + "remedy");
+  }
+
+  @Test
+  void aRetryOfTheCommandDoesNotRepeatTheMail() throws Exception {
+    Notifier notifier = mailing(Optional.of("test -e " + dir.resolve("works")));
+    List<DaemonEvent> delivered = new ArrayList<>();
+    notifier.onDelivery(delivered::add);
+    DaemonEvent event = begin("lease_lost", "critical", "lost; do this", 0);
+    notifier.take(event, 0);
+    notifier.take(event, 0);
+    assertThat(delivered).isEmpty();
+    assertThat(notifier.problem()).isPresent();
+
+    repair();
+    notifier.take(event, 0);
+    assertThat(delivered).containsExactly(event);
+    assertThat(notifier.problem()).isEmpty();
+    assertThat(Files.readAllLines(dir.resolve("mails")))
+        .containsOnlyOnce("Subject: Leasehold error: lost");
   }
 
   /** Returns a notifier that fails until {@link #repair}, and always for the text "refused". */
@@ -122,7 +171,7 @@ class NotifierTest {
         .containsExactly(
             "lease_lost|error|lease_lost|kvm1|lost: \"$(id)\"\\n`id`",
             "lease_lost|ok|lease_lost|kvm1|over",
-            "test|warning|test|kvm1|this is a test of notify_command, and no alarm");
+            "test|warning|test|kvm1|this is a test, and no alarm");
     assertThat(warnings).isEmpty();
   }
 
@@ -142,7 +191,8 @@ class NotifierTest {
     notifier.take(begin("lease_lost", "warning", "at risk", 0), 0);
     notifier.take(begin("lease_lost", "critical", "lost", 0), 3);
     notifier.take(end("lease_lost"), 0);
-    assertThat(notifier.problem().orElseThrow().fields().values()).containsExactly("exit code 7");
+    assertThat(notifier.problem().orElseThrow().fields().values())
+        .containsExactly("notify_command: exit code 7");
     repair();
     notifier.take(begin("no_watchdog", "warning", "new", 0), 0);
     assertThat(told())
@@ -152,8 +202,7 @@ class NotifierTest {
             "over");
     assertThat(notifier.problem()).isEmpty();
     assertThat(warnings)
-        .containsExactly(
-            "notify_command failed, so nobody was told of an event: exit code 7, no route");
+        .containsExactly("a notification has failed: notify_command: exit code 7, no route");
     assertThat(Notifier.wants(end("notify_fails"))).isFalse();
   }
 

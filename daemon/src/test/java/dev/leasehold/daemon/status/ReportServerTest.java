@@ -71,11 +71,17 @@ class ReportServerTest {
   @Test
   void onlyRootMayRunTheNotifyCommand() {
     Optional<Notifier> notifier =
-        Optional.of(new Notifier("echo secret; exit 3", "kvm1", new LinuxClock(), _ -> {}));
+        Optional.of(
+            new Notifier(
+                Optional.empty(),
+                Optional.of("echo secret; exit 3"),
+                "kvm1",
+                new LinuxClock(),
+                _ -> {}));
     assertThat(ReportServer.test(notifier, 107).orElseThrow()).startsWith("only root");
-    assertThat(ReportServer.test(notifier, 0)).contains("exit code 3, secret");
+    assertThat(ReportServer.test(notifier, 0)).contains("notify_command: exit code 3, secret");
     assertThat(ReportServer.test(Optional.empty(), 0).orElseThrow())
-        .contains("without a notify_command");
+        .contains("without notify_mail and notify_command");
   }
 
   /** The report is much larger than the buffer of a socket. */

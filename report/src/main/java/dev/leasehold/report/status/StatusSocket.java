@@ -60,8 +60,8 @@ public final class StatusSocket {
    */
   public static final Duration LIMIT = Duration.ofSeconds(3);
 
-  /** This exceeds the time for two runs of {@code notify_command}. */
-  private static final Duration TEST_LIMIT = Duration.ofMinutes(3);
+  /** This exceeds the time for two notifications, each by mail and by command. */
+  private static final Duration TEST_LIMIT = Duration.ofMinutes(5);
 
   private static final int CHUNK = 64 * 1024;
 
@@ -105,7 +105,7 @@ public final class StatusSocket {
    */
   public record TestOutcome(Optional<String> failure) {}
 
-  /** Has the daemon run its {@code notify_command}, and waits for the outcome. */
+  /** Has the daemon send a test notification, and waits for the outcome. */
   public static TestOutcome testNotification(Path sanlockSocket) throws IOException {
     String answer = requireAnswer(exchange(sanlockSocket, TEST_NOTIFICATION, TEST_LIMIT));
     return Json.parse(answer, TestOutcome.class);

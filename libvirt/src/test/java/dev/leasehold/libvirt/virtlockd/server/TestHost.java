@@ -231,6 +231,7 @@ final class TestHost implements AutoCloseable {
         List.of(),
         Optional.empty(),
         Optional.empty(),
+        Optional.empty(),
         List.of(),
         RestartPolicy.DEFAULT,
         List.of(),
