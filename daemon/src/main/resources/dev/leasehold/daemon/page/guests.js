@@ -56,13 +56,6 @@ function stateWords({ state, failover_at: at }, status) {
   return state.replaceAll("_", " ") + when;
 }
 
-function uptime({ running_since: since }, status) {
-  if (!since) return undefined;
-  const minutes = Math.max(0, Math.floor((Date.parse(status.time) - Date.parse(since)) / 60_000));
-  const hours = Math.floor(minutes / 60);
-  return hours >= 48 ? `${Math.floor(hours / 24)} days` : hours ? `${hours} h ${minutes % 60} min` : `${minutes} min`;
-}
-
 const haSetting = guest => [
   isAdmin() && button("ha", "", () => switchHa(guest),
     { role: "switch", "aria-checked": String(guest.ha !== "off"), "aria-label": `HA of ${guest.name}` }),
@@ -90,7 +83,7 @@ function actions(row, open) {
 
 function table(rows, status, open) {
   const hasHa = status.report.guests.some(guest => guest.uuid);
-  const titles = ["Guest", "State", "Host", hasHa && "HA", "Memory", "Uptime"].filter(Boolean);
+  const titles = ["Guest", "State", "Host", hasHa && "HA", "Memory"].filter(Boolean);
   const body = row => el("tbody", { "data-key": row.sealed?.uuid ?? `${row.host} ${row.name}` },
     el("tr", { "data-guest": row.name },
       el("th", { scope: "row" }, linkedName(row, status)),
@@ -100,7 +93,6 @@ function table(rows, status, open) {
       hasHa && el("td", { class: "ha", "data-label": "HA" }, row.local_disk ? el("span", { class: "soft" }, "off (local disk)")
         : row.sealed ? haSetting(row.sealed) : row.ha),
       el("td", { class: "number" }, row.memory_mib && gib(row.memory_mib)),
-      el("td", { class: "number", "data-label": "up" }, uptime(row, status)),
       isAdmin() && el("td", {}, actions(row, open))),
     row.cause && el("tr", { class: "cause" }, el("td", { colspan: titles.length + isAdmin() }, note(row.cause))));
   return el("table", {},

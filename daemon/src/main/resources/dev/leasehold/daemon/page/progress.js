@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Shows a card with the output of each long command that this page has started. Cockpit ends the
-// command with the page, but the daemons continue what it has requested.
+// command with the page, but the daemons continue what it has requested. The card of a
+// command that has succeeded leaves by itself, and any other card stays until it is dismissed.
 
 import { byId, draw, el, redraw } from "./dom.js";
 import { spawn } from "./session.js";
@@ -9,9 +10,12 @@ import { button, icon, note, spinner } from "./widgets.js";
 const CTRL_C = "\x03";
 const CTRL_D = "\x04";
 const INTERRUPTED = 130;
+const SUCCESS_SHOWN_MS = 10_000;
 
 const commands = new Set();
 let count = 0;
+
+const dismiss = command => commands.delete(command) && redraw();
 
 /**
  * Runs a command, and follows its output on a card.
@@ -29,7 +33,11 @@ export function follow(title, argv, { canCancel, mustFinish, offer }) {
     redraw();
   };
   process.stream(text => update(command.state, text));
-  process.then(() => update("done"), error =>
+  const succeed = () => {
+    update("done");
+    setTimeout(() => dismiss(command), SUCCESS_SHOWN_MS);
+  };
+  process.then(succeed, error =>
     update(error.exit_status === INTERRUPTED ? "cancelled" : "failed", error.problem ? error.message : ""));
   // Nobody could answer a question on that terminal, so its input ends at once.
   if (canCancel) process.input(CTRL_D, true);
@@ -45,14 +53,13 @@ function card(command) {
     command.state = "cancelling";
     redraw();
   };
-  const dismiss = () => commands.delete(command) && redraw();
   return el("section", { class: "card job", "data-key": key, "data-state": state },
     el("header", {},
       isRunning ? spinner() : icon(state === "done" ? "ok" : "warn"),
       el("h2", { "aria-live": "polite" }, `${title}: ${state === "running" ? "in progress" : state}`),
       state !== "done" && command.offer?.(),
       state === "running" && command.canCancel && button("cancel", "Cancel", cancel),
-      !isRunning && button("dismiss", "Dismiss", dismiss)),
+      !isRunning && button("dismiss", "Dismiss", () => dismiss(command))),
     output && el("div", { class: "output", tabindex: 0 }, el("pre", {}, output)),
     isRunning && note("This continues if you close the page."));
 }

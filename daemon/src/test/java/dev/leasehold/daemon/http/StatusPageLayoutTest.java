@@ -92,7 +92,7 @@ class StatusPageLayoutTest {
     assertThat(browser.value(all(".host header :is(.name, .tag)", "innerText")))
         .isEqualTo("ginkgo,alive,ginkgo,alive,kvm1,alive,rack-12-kvm-03.example.org,alive");
     assertThat(browser.value("document.body.innerText"))
-        .contains(FORMER, "Not current: " + STALE, "4.0 GiB", "2 h 4 min")
+        .contains(FORMER, "Not current: " + STALE, "4.0 GiB")
         .contains("2026-11-21 23:00:00 to 03:00:00")
         .doesNotContain("not joined", "host id", "io timeout");
   }
@@ -200,6 +200,26 @@ class StatusPageLayoutTest {
     assertThat(browser.value(COMMANDS)).isEqualTo(stop);
     confirm();
     assertThat(browser.value(LAST_COMMAND)).isEqualTo(stop.replace("|--|", "|--force|--|"));
+  }
+
+  @Test
+  void aJobThatHasSucceededLeavesByItselfAndAFailedOneStays() throws Exception {
+    open();
+    // The test ends the page's long timers itself, instead of waiting for them.
+    browser.value(
+        "window.timers = [], (real => window.setTimeout = (work, ms) => ms >= 10000 ?"
+            + " timers.push(work) : real(work, ms))(setTimeout)");
+    String states = all(".job", "dataset.state");
+    click("[data-guest=web-shop-2] [data-action=stop]");
+    confirm();
+    browser.value("followed.reject({exit_status: 1})");
+    click("[data-guest=web-shop-0] [data-action=stop]");
+    confirm();
+    browser.value("followed.resolve()");
+    browser.until(states, "failed,done");
+
+    browser.value("timers.forEach(work => work())");
+    assertThat(browser.value(states)).isEqualTo("failed");
   }
 
   @Test
@@ -446,7 +466,6 @@ class StatusPageLayoutTest {
         .put("home", HOSTS.get(number == 3 ? 2 : number % 3))
         .put("protected", true)
         .put("memory_mib", 4096)
-        .put("running_since", isDown ? null : "2026-11-22T09:00:00Z")
         .put("state", isDown ? "failed" : "running")
         .put("ha", isBlocked ? "blocked" : "on")
         .put("cause", isDown || isBlocked ? NOTE : "");
