@@ -205,9 +205,9 @@ class StatusPageLayoutTest {
   @Test
   void aJobThatHasSucceededLeavesByItselfAndAFailedOneStays() throws Exception {
     open();
-    // The test ends the page's long timers itself, instead of waiting for them.
+    // The test ends the timer of a card itself, instead of waiting for 10 s.
     browser.value(
-        "window.timers = [], (real => window.setTimeout = (work, ms) => ms >= 10000 ?"
+        "window.timers = [], (real => window.setTimeout = (work, ms) => ms == 10000 ?"
             + " timers.push(work) : real(work, ms))(setTimeout)");
     String states = all(".job", "dataset.state");
     click("[data-guest=web-shop-2] [data-action=stop]");
