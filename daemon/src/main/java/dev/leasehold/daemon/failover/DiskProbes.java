@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
+import dev.leasehold.linux.writes.WaitingWrites;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -32,6 +34,7 @@ final class DiskProbes {
   static final int MAX_PER_STORAGE = 4;
 
   private static final String HANGS = "does not answer";
+  private static final String WRITES_HANG = "does not complete writes";
 
   /** One image of one QEMU process. A probe writes the volatile fields; the poll has the others. */
   abstract static class Image {
@@ -40,6 +43,10 @@ final class DiskProbes {
     private volatile Optional<Failure> failure = Optional.empty();
     private volatile Optional<Fault> fault = Optional.empty();
     private Optional<Long> startedAt = Optional.empty();
+    private Set<String> writes = Set.of();
+
+    /** Since when writes have waited and none of them has made progress. The poll writes this. */
+    private volatile Optional<Long> stalledSince = Optional.empty();
 
     /**
      * @param wasUnavailable whether an earlier daemon has reported the image's guest. The image
@@ -53,6 +60,9 @@ final class DiskProbes {
 
     /** Returns the mount point or the device that the image is on. Must not block. */
     abstract String storage();
+
+    /** Returns the marks of the image's {@link WaitingWrites}. Must not block. */
+    abstract Set<String> waitingWrites();
 
     /**
      * Accesses the image, for as long as that takes.
@@ -108,6 +118,7 @@ final class DiskProbes {
     List<Image> inTurn = new ArrayList<>(images);
     inTurn.sort(Comparator.comparing(it -> it.startedAt.orElse(Long.MIN_VALUE)));
     for (Image image : inTurn) {
+      watchWrites(image);
       pending.removeIf(it -> !it.isProbed);
       if (!image.isProbed && pendingOn(image.storage()).size() < MAX_PER_STORAGE) {
         start(image);
@@ -119,6 +130,17 @@ final class DiskProbes {
     } else {
       images.forEach(image -> judge(image, renewedAt.get()));
     }
+  }
+
+  /** On slow storage a write may queue for long, so the progress of any other write counts. */
+  private void watchWrites(Image image) {
+    Set<String> waiting = image.waitingWrites();
+    if (waiting.isEmpty() || !waiting.containsAll(image.writes)) {
+      image.stalledSince = Optional.empty();
+    } else if (image.stalledSince.isEmpty()) {
+      image.stalledSince = Optional.of(nanos.getAsLong());
+    }
+    image.writes = waiting;
   }
 
   private List<Image> pendingOn(String storage) {
@@ -145,14 +167,19 @@ final class DiskProbes {
         long first = image.failure.map(Failure::first).orElse(now);
         image.answeredAt = now;
         image.failure = error.map(it -> new Failure(it, first, now));
-        image.fault = image.fault.filter(_ -> error.isPresent());
+        if (error.isEmpty() && image.stalledSince.isEmpty()) {
+          image.fault = Optional.empty();
+        }
       }
     } finally {
       image.isProbed = false;
     }
   }
 
-  /** Notes a fault that has lasted long enough. Only a successful probe ends a fault. */
+  /**
+   * Notes a fault that has lasted long enough. Only a successful probe ends a fault, once no writes
+   * are stalled.
+   */
   private void judge(Image image, long renewedAt) {
     synchronized (image) {
       Optional<Fault> errors =
@@ -160,13 +187,18 @@ final class DiskProbes {
               .failure
               .filter(it -> hasLasted(it.first(), it.last(), ERROR_LIMIT, renewedAt))
               .map(it -> new Fault("fails with " + it.error(), Optional.of(it.first())));
-      unansweredSince(image)
-          .filter(since -> hasLasted(since, nanos.getAsLong(), HANG_LIMIT, renewedAt))
-          .map(since -> new Fault(HANGS, Optional.of(since)))
+      hang(HANGS, unansweredSince(image), renewedAt)
           .or(() -> errors)
+          .or(() -> hang(WRITES_HANG, image.stalledSince, renewedAt))
           .map(it -> new Fault(it.cause(), image.fault.orElse(it).since()))
           .ifPresent(it -> image.fault = Optional.of(it));
     }
+  }
+
+  private Optional<Fault> hang(String cause, Optional<Long> begin, long renewedAt) {
+    return begin
+        .filter(since -> hasLasted(since, nanos.getAsLong(), HANG_LIMIT, renewedAt))
+        .map(since -> new Fault(cause, Optional.of(since)));
   }
 
   /** An image that gets no turn has had no answer since the last one on its storage. */

@@ -18,6 +18,8 @@ import dev.leasehold.linux.Account;
 import dev.leasehold.linux.FileCredentials;
 import dev.leasehold.linux.ImageProbe;
 import dev.leasehold.linux.Mounts;
+import dev.leasehold.linux.ProcFile;
+import dev.leasehold.linux.writes.WaitingWrites;
 import dev.leasehold.ondisk.ShellWord;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -32,6 +34,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -54,12 +57,14 @@ final class ImageAlarms {
   private static final int MAX_COPIES = 20;
   private static final Pattern LOGICAL_VOLUME =
       Pattern.compile("(/dev/(?!mapper/|md/|block/|shm/)[^/]+)/[^/]+");
+  private static final Pattern DEVICE_NODE = Pattern.compile("/dev/([\\w-]+)");
 
   private final Path directory;
   private final DirectoryScan<List<DomainStatus>> guests;
   private final Host host;
   private final DiskProbes probes;
   private Map<Key, Image> images = Map.of();
+  private Map<Integer, WaitingWrites> writesByPid = Map.of();
   private volatile List<Problem> problems = List.of();
 
   /** The port through which the alarms reach the rest of the daemon. No method may block. */
@@ -84,8 +89,13 @@ final class ImageAlarms {
     }
   }
 
-  /** What a QEMU does with an image, according to the last poll. */
-  private record Use(DomainStatus guest, DomainDisk disk, FileCredentials user) {}
+  /**
+   * What a QEMU does with an image, according to the last poll.
+   *
+   * @param writes see {@link WaitingWrites#byFile}
+   */
+  private record Use(
+      DomainStatus guest, DomainDisk disk, FileCredentials user, Map<String, Set<String>> writes) {}
 
   /**
    * @param directory where libvirt keeps the status files of running guests
@@ -113,16 +123,21 @@ final class ImageAlarms {
   /** Has the images of each QEMU probed, and collects what the probes have found so far. */
   void poll() {
     Map<Key, Image> current = new LinkedHashMap<>();
+    Map<Integer, WaitingWrites> watched = new HashMap<>();
     for (DomainStatus guest : guests.current()) {
       Optional<FileCredentials> user = FileCredentials.ofProcess(guest.pid());
       // libvirt may not have given a starting guest its images yet.
       if (user.isEmpty() || guest.isStarting()) {
         continue;
       }
+      WaitingWrites process =
+          writesByPid.getOrDefault(guest.pid(), new WaitingWrites(ProcFile.of(guest.pid())));
+      watched.put(guest.pid(), process);
+      Map<String, Set<String>> writes = process.byFile();
       Domain domain = guest.domain();
       for (DomainDisk disk :
           Stream.concat(domain.disks().stream(), domain.mirrors().stream()).toList()) {
-        Use use = new Use(guest, disk, user.get());
+        Use use = new Use(guest, disk, user.get(), writes);
         for (String path : pathsOf(disk, domain)) {
           current.computeIfAbsent(
               new Key(domain.name(), guest.pid(), path), key -> imageOf(key, use));
@@ -130,6 +145,7 @@ final class ImageAlarms {
       }
     }
     images = current;
+    writesByPid = watched;
     probes.poll(current.values());
     Map<String, Problem> unavailable = new LinkedHashMap<>();
     current.forEach(
@@ -167,6 +183,9 @@ final class ImageAlarms {
     /** The mount that has the image, as far as the links in its path have been followed. */
     private volatile Optional<Mounts.Mount> mount;
 
+    /** The image's path, as far as its links have been followed. */
+    private volatile String realPath;
+
     /** The problem of a removed or denied image that the last probe has found. */
     private volatile Optional<Problem> alarm = Optional.empty();
 
@@ -189,6 +208,7 @@ final class ImageAlarms {
       this.key = key;
       this.use = use;
       this.mount = mountOf(key.path());
+      this.realPath = key.path();
     }
 
     /** The logical volumes of one group count as one storage. */
@@ -206,6 +226,15 @@ final class ImageAlarms {
           || mount.filter(it -> it.point().equals("/dev")).isPresent();
     }
 
+    /** The counters of a device also show the requests of Linux AIO and io_uring. */
+    @Override
+    Set<String> waitingWrites() {
+      Matcher node = DEVICE_NODE.matcher(realPath);
+      return node.matches()
+          ? WaitingWrites.ofDevice(Path.of("/sys/class/block", node.group(1)))
+          : use.writes().getOrDefault(realPath, Set.of());
+    }
+
     @Override
     Optional<String> probe(Runnable answered) {
       String path = key.path();
@@ -215,7 +244,8 @@ final class ImageAlarms {
         ImageProbe.resolve(
             Path.of(path),
             it -> {
-              mount = mounts.above(it.toString());
+              realPath = it.toString();
+              mount = mounts.above(realPath);
               answered.run();
             });
         isResolved = true;

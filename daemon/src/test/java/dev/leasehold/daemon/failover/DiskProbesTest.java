@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -25,6 +26,7 @@ class DiskProbesTest {
   private final class Disk extends DiskProbes.Image {
     final String storage;
     Optional<String> error = Optional.empty();
+    Set<String> writes = Set.of();
     boolean hangs;
     int probed;
     Runnable duringProbe = () -> {};
@@ -39,6 +41,11 @@ class DiskProbesTest {
     @Override
     String storage() {
       return storage;
+    }
+
+    @Override
+    Set<String> waitingWrites() {
+      return writes;
     }
 
     @Override
@@ -121,6 +128,37 @@ class DiskProbesTest {
     pass(5);
 
     assertThat(slow.probed).isOne();
+  }
+
+  @Test
+  void writesThatHangAreAFaultAlthoughProbesSucceedAndFurtherWritesBegin() {
+    Disk disk = new Disk("/srv/b");
+    disk.writes = Set.of("first");
+    pass(5);
+    long first = now;
+    disk.writes = Set.of("first", "second");
+    pass(25);
+    assertThat(disk.fault()).isEmpty();
+    pass(5);
+    assertThat(disk.fault()).contains(new Fault("does not complete writes", Optional.of(first)));
+    renews = false;
+    renewedAt = Optional.empty();
+    pass(60);
+    assertThat(disk.fault()).isPresent();
+
+    disk.writes = Set.of("second", "third");
+    pass(5);
+    assertThat(disk.fault()).isEmpty();
+  }
+
+  @Test
+  void aWriteThatQueuesBehindSlowWritesIsNoAlarm() {
+    Disk disk = new Disk("/srv/b");
+    for (int write = 0; write < 10; write++) {
+      disk.writes = Set.of("queued", "write " + write);
+      pass(30);
+      assertThat(disk.fault()).isEmpty();
+    }
   }
 
   @Test

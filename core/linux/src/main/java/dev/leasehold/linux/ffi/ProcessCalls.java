@@ -5,6 +5,7 @@ import static dev.leasehold.linux.ffi.NativeFunction.callInt;
 import static dev.leasehold.linux.ffi.NativeFunction.callLong;
 
 import java.lang.foreign.Arena;
+import java.util.Set;
 
 /**
  * System calls for other processes, by pidfd, and for the settings of this process. None of these
@@ -20,7 +21,21 @@ public final class ProcessCalls {
 
   private static final int PR_SET_CHILD_SUBREAPER = 36;
 
+  /** The numbers of pwrite64, pwritev, pwritev2, fsync and fdatasync. */
+  private static final Set<Integer> FILE_WRITES =
+      Set.of(
+          Architecture.CURRENT.choose(18, 68),
+          Architecture.CURRENT.choose(296, 70),
+          Architecture.CURRENT.choose(328, 287),
+          Architecture.CURRENT.choose(74, 82),
+          Architecture.CURRENT.choose(75, 83));
+
   private ProcessCalls() {}
+
+  /** Whether the system call with this number writes at an offset of a file, or flushes a file. */
+  public static boolean writesFile(int systemCall) {
+    return FILE_WRITES.contains(systemCall);
+  }
 
   /** prctl(2): this process adopts the orphans among its descendants. */
   public static int becomeSubreaper() {
