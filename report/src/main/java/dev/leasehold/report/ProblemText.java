@@ -383,13 +383,20 @@ public final class ProblemText {
               Remedy.of("to see which guests are affected, run").run(CHECK));
       case STORAGE_OUTAGE ->
           new Words(
-              "the storage of %s has not answered since %s; the guests of this host keep running, but %s"
+              (problem.isUnreachable()
+                      ? "the storage of %s is away for all hosts, and has not answered since %s;"
+                          + " the guests keep running, but %s"
+                      : "the storage of %s has not answered since %s; the guests of this host keep"
+                          + " running, but %s")
                   .formatted(store, since(problem), stopTimes(problem)),
               "bring the storage back");
       case STORAGE_FULL ->
           new Words(
-              "the storage of %s is full, so this host cannot renew its leases; guests %s"
-                  .formatted(store, stopTimes(problem)),
+              "the storage of %s is full, so %s renew its leases; guests %s"
+                  .formatted(
+                      store,
+                      problem.isUnreachable() ? "no host can" : "this host cannot",
+                      stopTimes(problem)),
               "free some space there now, or raise the quota");
       case STORAGE_NEARLY_FULL ->
           new Words(
@@ -468,6 +475,10 @@ public final class ProblemText {
    * Gives both bounds, because the later one holds only while the other hosts renew their promises.
    */
   private static String stopTimes(Problem problem) {
+    // Only a host that renews can want the disks, and so refuse a promise.
+    if (problem.isUnreachable() && problem.time(Field.EARLIEST).isPresent()) {
+      return "are stopped if that lasts until " + time(problem, Field.UNTIL);
+    }
     String latest = "are stopped at " + time(problem, Field.UNTIL) + " at the latest";
     if (problem.get(Field.EARLIEST).equals(problem.get(Field.UNTIL))) {
       return latest;

@@ -50,12 +50,17 @@ class AdviceTest {
   }
 
   @Test
-  void anOutageNeverNamesItsLimitWithoutTheEarliestStop() {
+  void onlyAnOutageOfAllHostsNamesItsLimitWithoutTheEarliestStop() {
     for (ProblemKind kind : List.of(ProblemKind.STORAGE_OUTAGE, ProblemKind.STORAGE_FULL)) {
       Problem outage = kind.problem().with(Field.UNTIL, NOW.plusSeconds(900));
       assertThat(ProblemText.message(outage)).contains("stopped at any time");
       assertThat(ProblemText.message(outage.with(Field.EARLIEST, NOW.plusSeconds(45))))
           .containsPattern("as early as [0-9:]+:45, and are stopped at [0-9:]+:00 at the latest");
+      Problem common = outage.with(Field.REACHABLE, false);
+      assertThat(ProblemText.message(common)).contains("stopped at any time");
+      assertThat(ProblemText.message(common.with(Field.EARLIEST, NOW.plusSeconds(45))))
+          .containsPattern("(all hosts|no host).* are stopped if that lasts until [0-9:]+:00")
+          .doesNotContain(":45");
     }
   }
 }

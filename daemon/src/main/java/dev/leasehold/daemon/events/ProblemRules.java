@@ -60,6 +60,8 @@ public final class ProblemRules {
           RENEWAL_FAILED,
           STORAGE_SLOW ->
           Duration.ofSeconds(60);
+      // The engine announces an outage, once it knows whether the other hosts have it, too.
+      case STORAGE_OUTAGE -> Duration.ofSeconds(60);
       // Hosts need up to four renewals to find each other.
       case OUTAGE_NOT_SURVIVED -> Duration.ofSeconds(80);
       // An ordinary restart is over by then. A restart that is blocked is announced at once.

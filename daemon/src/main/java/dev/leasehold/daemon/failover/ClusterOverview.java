@@ -309,7 +309,7 @@ public final class ClusterOverview {
     rows.problems().forEach(report::addProblem);
     report.covered(
         scheduler.decidedBy().filter(this::provesStates).isPresent()
-            && all.stream().noneMatch(it -> mayNotRun(it.decision()))
+            && all.stream().noneMatch(it -> mayNotRun(it.decision()) || failsOverLate(it))
             && cluster.filter(it -> isCovered(guests, it)).isPresent());
     cluster.ifPresent(it -> reportHosts(it, rows.guests(), report));
     cluster.ifPresent(it -> reportAbsences(it, all, report));
@@ -433,6 +433,14 @@ public final class ClusterOverview {
             .map(it -> it.run().member())
             .filter(it -> !hosts.liveness(it).isGone())
             .allMatch(it -> hosts.liveness(it) == Liveness.ALIVE && live.contains(it));
+  }
+
+  /** Whether a guest's failover would take the whole tolerated outage, as just after a reboot. */
+  private boolean failsOverLate(GuestScheduler.Status guest) {
+    long hostId = guest.record().run().member().hostId();
+    return guest.hasHa()
+        && guest.record().run().end() == End.NONE
+        && manager.outages().lacksWitness(DaemonContext.STORE, hostId);
   }
 
   private static boolean isCovered(List<Guest> guests, ClusterSnapshot cluster) {

@@ -209,8 +209,8 @@ public record OutageReporter(
 
   private Problem inProgress(OutageStanding standing) {
     Instant now = context.clock().wallTime();
-    return ProblemKind.STORAGE_OUTAGE
-        .ofStore(standing.store().path())
+    Problem outage = ProblemKind.STORAGE_OUTAGE.ofStore(standing.store().path());
+    return StorageSpace.withExtent(outage, standing)
         .with(Field.SINCE, now.minus(standing.view().unrenewed()).truncatedTo(ChronoUnit.SECONDS))
         .with(Field.UNTIL, now.plus(standing.view().untilLimit()).truncatedTo(ChronoUnit.SECONDS))
         .because(OutageText.reason(outageOf(standing)));

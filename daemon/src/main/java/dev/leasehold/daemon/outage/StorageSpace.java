@@ -82,14 +82,18 @@ public final class StorageSpace implements LeaseListener {
     OutageView view = standing.view();
     Instant until =
         context.events().timeAfter(view.survivesOutage() ? view.untilLimit() : view.remaining());
+    Problem full = ProblemKind.STORAGE_FULL.ofStore(standing.store().path());
     return context
         .store()
         .filter(lockspace -> !lockspace.dead())
         .flatMap(LockspaceView::lastResult)
         .filter(StorageSpace::lacksSpace)
-        .map(
-            _ ->
-                ProblemKind.STORAGE_FULL.ofStore(standing.store().path()).with(Field.UNTIL, until));
+        .map(_ -> withExtent(full.with(Field.UNTIL, until), standing));
+  }
+
+  /** Marks the storage as unreachable if no other host can renew either. */
+  static Problem withExtent(Problem outage, OutageStanding standing) {
+    return standing.view().isCommon() ? outage.with(Field.REACHABLE, false) : outage;
   }
 
   /**

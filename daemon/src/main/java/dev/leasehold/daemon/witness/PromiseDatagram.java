@@ -61,7 +61,7 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
         put(body, 0, 0, question.witness(), Duration.ZERO, question.nonce());
       }
       case RenewalAnswer answer -> {
-        body.putShort(RENEWAL_ANSWER).putShort((short) 0);
+        body.putShort(RENEWAL_ANSWER).putShort((short) (answer.hasDoubts() ? 1 : 0));
         put(body, answer.witness(), 0, Duration.ZERO, answer.nonce());
         body.putLong(answer.timestamp()).put(answer.signature().bytes());
       }
@@ -114,7 +114,7 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
     long timestamp = in.getLong();
     Name signature = Name.of(MemorySegment.ofArray(datagram), in.position());
     if (kind == RENEWAL_ANSWER) {
-      RenewalAnswer answer = new RenewalAnswer(member, signature, nonce, timestamp);
+      RenewalAnswer answer = new RenewalAnswer(member, signature, nonce, timestamp, detail != 0);
       return Optional.of(new PromiseDatagram(store, answer));
     }
     if (kind == QUESTION) {

@@ -21,8 +21,11 @@ const GUEST_TONES = {
 
 const HOST_TONES = {
   alive: "ok", drained: "info", takes_no_guests: "info", unresponsive: "warn", failing: "warn", outage: "warn",
+  waits_for_storage: "warn",
   down: "bad", damaged: "bad", missing: "bad", lost: "bad", not_joined: "bad", at_risk: "bad",
 };
+
+const OUTAGES = ["storage_outage", "storage_full"];
 
 export const needsAttention = row => row.urgency < URGENCY.ok;
 
@@ -70,17 +73,21 @@ export function hostRows(status, guests) {
 
   const published = new Map(status.report.hosts.map(host => [`${host.host_id} ${host.generation}`, host]));
   const drained = new Set(status.problems.filter(it => it.kind === "host_drained").map(it => it.host));
+  // If no host can renew, all hosts are in one state, whatever this host has last read of them.
+  const isCommonOutage = status.problems.some(it => OUTAGES.includes(it.kind) && it.reachable === "false");
   const byHost = Map.groupBy(guests.filter(guest => !isStopped(guest)), guest => guest.host);
   return [...found].map(([key, host]) => {
     const its = byHost.get(key) ?? [];
     const closed = its.some(hasProcess) ? "takes_no_guests" : "drained";
-    const state = host.state === "alive" && drained.has(key) ? closed : host.state;
+    const seen = host.state === "alive" && drained.has(key) ? closed : host.state;
+    const isUp = host.own || (host.host_id && ["alive", "unknown"].includes(host.state));
+    const state = isCommonOutage && isUp ? "waits_for_storage" : seen;
     const tone = HOST_TONES[state] ?? "none";
     return {
       ...published.get(`${host.host_id} ${host.generation}`),
       ...host,
       key,
-      isAlive: host.state === "alive",
+      isAlive: host.state === "alive" && !isCommonOutage,
       words: state.replaceAll("_", " "),
       tone,
       urgency: URGENCY[tone],

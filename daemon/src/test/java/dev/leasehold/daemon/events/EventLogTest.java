@@ -505,6 +505,7 @@ class EventLogTest {
             true,
             true,
             false,
+            false,
             left,
             Duration.ofSeconds(950),
             List.of(witnesses),

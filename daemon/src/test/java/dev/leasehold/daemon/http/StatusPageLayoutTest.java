@@ -16,6 +16,7 @@ import java.net.URLConnection;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterAll;
@@ -322,6 +323,19 @@ class StatusPageLayoutTest {
         .put("words", words)
         .putObject("facts")
         .put("incident", incident);
+  }
+
+  @Test
+  void onlyInAnOutageOfAllHostsDoAllHostsWaitForTheStorage() throws Exception {
+    state.withObject("/here").put("health", "outage");
+    ObjectNode outage = state.withArray("/problems").addObject().put("kind", "storage_outage");
+    open();
+    String shown = all(".host .tag", "innerText");
+    assertThat(browser.value(shown)).isEqualTo("outage,alive,alive,alive");
+
+    outage.put("reachable", "false");
+    publish();
+    browser.until(shown, String.join(",", Collections.nCopies(4, "waits for storage")));
   }
 
   @Test

@@ -36,6 +36,7 @@ class LostProtectionTest {
             false,
             false,
             false,
+            false,
             Duration.ZERO,
             Duration.ZERO,
             hasTerms ? List.of(new OutageView.WitnessView(2, answer)) : List.of(),

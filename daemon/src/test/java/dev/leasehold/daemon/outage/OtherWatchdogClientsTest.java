@@ -73,6 +73,7 @@ class OtherWatchdogClientsTest {
             false,
             false,
             false,
+            false,
             Duration.ZERO,
             Duration.ZERO,
             List.of(),

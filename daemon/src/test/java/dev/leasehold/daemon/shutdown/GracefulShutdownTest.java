@@ -36,6 +36,7 @@ class GracefulShutdownTest {
         isOverdue,
         isOverdue,
         false,
+        false,
         Duration.ZERO,
         Duration.ZERO,
         List.of(new OutageView.WitnessView(2, Optional.of(answer))),

@@ -37,7 +37,7 @@ class PromiseDatagramTest {
   private static final PromiseDatagram RENEWAL_QUESTION =
       new PromiseDatagram(STORE, new RenewalQuestion(3, -5));
   private static final PromiseDatagram RENEWAL_ANSWER =
-      new PromiseDatagram(STORE, new RenewalAnswer(ASKER, Name.of("kvm1"), -5, 1234));
+      new PromiseDatagram(STORE, new RenewalAnswer(ASKER, Name.of("kvm1"), -5, 1234, true));
 
   private final MessageTags tags = ClusterKey.generate().messageTags();
 

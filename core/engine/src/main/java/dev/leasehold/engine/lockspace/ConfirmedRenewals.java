@@ -47,6 +47,9 @@ final class ConfirmedRenewals {
   /** Until this time, the other hosts have had no chance to confirm a renewal. */
   private long uninformedUntil = Long.MIN_VALUE;
 
+  /** When a host has last confirmed a renewal that it had not confirmed before. */
+  private long newestAt = Long.MIN_VALUE;
+
   ConfirmedRenewals(Clock clock) {
     this.clock = clock;
   }
@@ -80,6 +83,7 @@ final class ConfirmedRenewals {
         renewals.removeLast();
       }
       renewals.add(heard);
+      newestAt = heard.at();
     }
   }
 
@@ -158,6 +162,11 @@ final class ConfirmedRenewals {
     return Optional.ofNullable(latest.get(member.hostId()))
         .map(Heard::answer)
         .filter(it -> it.witness().equals(member));
+  }
+
+  /** Whether any host has confirmed a new renewal after this time. */
+  synchronized boolean hasAnyRenewedSince(long time) {
+    return newestAt > time;
   }
 
   /** Whether a host has answered after this time. */

@@ -92,7 +92,8 @@ final class LockspaceMonitor {
    * io timeouts, and then every io timeout. By then two renewals in a row are missing, which does
    * not happen on healthy storage, and half of the time is left. For a fast failover these times
    * are shorter, but a stall of the storage that the witnesses' promises cover is still not
-   * reported before 4 io timeouts.
+   * reported before 4 io timeouts. Such a stall is reported up to 2 io timeouts later, if it takes
+   * that long to learn whether the other hosts have it, too.
    *
    * @return when to check again, boot-time nanoseconds
    */
@@ -114,7 +115,8 @@ final class LockspaceMonitor {
         hasWarned = true;
         Duration left = lease.remaining();
         services.notifyListeners(listener -> listener.atRisk(membership.name(), left));
-      } else if (now - success > 4 * membership.timing().io().toNanos()) {
+      } else if (now - success > 4 * membership.timing().io().toNanos()
+          && !lockspace.outages().isExtentUndecided()) {
         hasWarned = true;
         services.notifyListeners(listener -> listener.survivesOutage(membership.name()));
       }

@@ -19,6 +19,7 @@ import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
 import dev.leasehold.engine.spi.StopSwitch;
 import dev.leasehold.lease.Member;
+import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -72,6 +73,9 @@ final class OutageKeeper {
    * a witness at once.
    */
   private static final Duration NOTES_TIMEOUT = Duration.ofMillis(250);
+
+  /** Another host confirms a renewal over the network within this time. */
+  private static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(2);
 
   /** The most unconverted host ids that are reported. */
   private static final int MAX_UNCONVERTED = 4;
@@ -447,7 +451,8 @@ final class OutageKeeper {
   /** See {@link Outages#receive}. */
   Optional<PromiseMessage> receive(PromiseMessage message) {
     return switch (message) {
-      case RenewalQuestion question -> splits.answer(question).map(PromiseMessage.class::cast);
+      case RenewalQuestion question ->
+          splits.answer(question, hasDoubts()).map(PromiseMessage.class::cast);
       case RenewalAnswer answer -> {
         splits.onAnswer(answer);
         yield Optional.empty();
@@ -779,6 +784,80 @@ final class OutageKeeper {
         .isPresent();
   }
 
+  /** See {@link RenewalAnswer#hasDoubts}. */
+  private boolean hasDoubts() {
+    return (isRunning.get() && !witness.knowsDoubts())
+        || witness.doubted().stream()
+            .flatMap(hostId -> viewOf(hostId).stream())
+            .anyMatch(it -> it.state() == HostState.LIVE || it.state() == HostState.UNKNOWN);
+  }
+
+  private Optional<HostView> viewOf(long hostId) {
+    return lockspace.seenHosts().map(hosts -> hosts.view(hostId, services.clock().bootNanos()));
+  }
+
+  /** See {@link Outages#lacksWitness}. */
+  boolean lacksWitness(long hostId) {
+    return seen(hostId)
+        .flatMap(it -> it.record().outageTerms())
+        .filter(terms -> terms.longTime() > terms.shortTime())
+        .filter(
+            terms -> terms.witnesses().stream().noneMatch(it -> usesShortTime(it, hostId, terms)))
+        .isPresent();
+  }
+
+  /** A live witness that does not answer counts, because a site need not open the port. */
+  private boolean usesShortTime(long witnessId, long ownerId, OutageTerms terms) {
+    if (witnessId == lockspace.spec().hostId()) {
+      return witness.isWitness(ownerId, terms);
+    }
+    Optional<HostView> live = viewOf(witnessId).filter(it -> it.state() == HostState.LIVE);
+    return live.isPresent()
+        && witness
+            .renewals()
+            .lastAnswerOf(live.get().member())
+            .filter(RenewalAnswer::hasDoubts)
+            .isEmpty();
+  }
+
+  /** See {@link OutageView#isCommon}. */
+  private boolean isCommon() {
+    if (policy().filter(OutagePolicy::isAnnounced).isPresent()) {
+      return true;
+    }
+    // A host that had stopped renewing by the last read counts only if its promise is needed.
+    Stream<Long> renewing =
+        otherDaemons()
+            .filter(
+                it -> it.lastCheck() - it.lastLive() <= Timing.maxPause(it.ioTimeout()).toSeconds())
+            .map(HostView::hostId);
+    Stream<Long> witnesses = term.counted().stream().flatMap(it -> it.witnesses().stream());
+    return Stream.concat(renewing, witnesses)
+        .allMatch(hostId -> term.hasFarewellOf(hostId) || saysOverdue(hostId));
+  }
+
+  private boolean saysOverdue(long hostId) {
+    LastQuestion last = lastQuestions.get(hostId);
+    return last != null
+        && services.clock().bootNanos() - last.at() < MISSED_ROUNDS * last.round().toNanos()
+        && witness.hasSaidOverdue(hostId);
+  }
+
+  /**
+   * Whether it is too early to know if the other hosts have lost the storage, too. Such a host may
+   * have renewed up to 2 io timeouts after this one, is overdue 3 io timeouts later, and says so in
+   * its next round of questions. A host that has renewed later than that settles the matter.
+   */
+  boolean isExtentUndecided() {
+    Duration unrenewed = term.unrenewed();
+    Duration sinceMissed = unrenewed.minus(lockspace.timing().renewal()).minus(CONFIRMATION_DELAY);
+    return unrenewed.compareTo(lockspace.timing().io().multipliedBy(11).dividedBy(2)) < 0
+        && !witness
+            .renewals()
+            .hasAnyRenewedSince(services.clock().bootNanos() - sinceMissed.toNanos())
+        && !isCommon();
+  }
+
   private List<OutageView.WitnessView> witnessesOf(OutageTerms terms) {
     return terms.witnesses().stream()
         .map(hostId -> new OutageView.WitnessView(hostId, answerOf(hostId)))
@@ -800,6 +879,7 @@ final class OutageKeeper {
             term.unrenewed(),
             term.isOverdue(),
             isSurviving(),
+            isCommon(),
             !term.isOverdue() && witness.isReconnecting(now),
             lockspace.view().remaining(),
             Duration.ofNanos(terms.isEmpty() ? 0 : Math.max(0, term.limit() - now)),

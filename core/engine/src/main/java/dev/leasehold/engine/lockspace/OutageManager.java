@@ -47,6 +47,11 @@ record OutageManager(Services services, LockspaceTable table) implements Outages
   }
 
   @Override
+  public boolean lacksWitness(Name lockspace, long hostId) {
+    return keeper(lockspace).filter(keeper -> keeper.lacksWitness(hostId)).isPresent();
+  }
+
+  @Override
   public List<PeerView> peers(Name lockspace) {
     return keeper(lockspace).map(keeper -> keeper.splits().peers()).orElse(List.of());
   }

@@ -215,7 +215,7 @@ final class SplitWatch {
   // ---- messages ----
 
   /** Confirms the last renewal of this host, unless its record is known to be overwritten. */
-  Optional<RenewalAnswer> answer(RenewalQuestion question) {
+  Optional<RenewalAnswer> answer(RenewalQuestion question, boolean hasDoubts) {
     return lockspace
         .membership()
         .filter(_ -> question.witness() == lockspace.spec().hostId() && !life.isCancelled())
@@ -228,7 +228,8 @@ final class SplitWatch {
                     hold.member(),
                     services.config().hostName(),
                     question.nonce(),
-                    hold.timestamp()));
+                    hold.timestamp(),
+                    hasDoubts));
   }
 
   /** Takes an answer, unless it is old or replayed. */

@@ -215,6 +215,11 @@ final class Witness implements Promises {
             .isPresent();
   }
 
+  /** Whether the last question of this host has said that its renewal is overdue. */
+  synchronized boolean hasSaidOverdue(long hostId) {
+    return overdueSince.containsKey(hostId);
+  }
+
   synchronized Set<Long> parting() {
     return Set.copyOf(parting);
   }

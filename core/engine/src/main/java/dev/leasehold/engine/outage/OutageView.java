@@ -17,6 +17,8 @@ import java.util.Optional;
  * @param unrenewed the time since the last renewal began
  * @param isOverdue whether a renewal is missing, so that the leases are being prolonged if they can
  * @param isSurviving whether they are being prolonged, and the limit is not near
+ * @param isCommon whether an outage is announced, or no other host renews: each live daemon, if
+ *     there is any, has lately said that its own renewal is overdue
  * @param isRecovering whether the storage is back after an outage that ended in the last minutes,
  *     perhaps under the previous daemon
  * @param remaining for how long the leases are good, whatever happens from now on
@@ -31,6 +33,7 @@ public record OutageView(
     Duration unrenewed,
     boolean isOverdue,
     boolean isSurviving,
+    boolean isCommon,
     boolean isRecovering,
     Duration remaining,
     Duration untilLimit,

@@ -54,6 +54,12 @@ public interface Outages {
     return view(lockspace).filter(OutageView::hasLeaseholdFormat).isPresent();
   }
 
+  /**
+   * Whether all other hosts would wait for the long time if the host with this id died now: its
+   * record names no live witness, or only witnesses that still doubt it. Does no I/O.
+   */
+  boolean lacksWitness(Name lockspace, long hostId);
+
   /** The hosts that are asked for their renewals, by rising host id. Does no I/O. */
   List<PeerView> peers(Name lockspace);
 }

@@ -54,8 +54,11 @@ public sealed interface PromiseMessage {
    * @param signature the name in its delta lease
    * @param nonce the nonce of the question
    * @param timestamp the timestamp of that renewal
+   * @param hasDoubts whether it would not yet use the short time of some live host, as after its
+   *     reboot. This is only shown, and decides nothing
    */
-  record RenewalAnswer(Member witness, Name signature, long nonce, long timestamp)
+  record RenewalAnswer(
+      Member witness, Name signature, long nonce, long timestamp, boolean hasDoubts)
       implements PromiseMessage {}
 
   /** The kinds of answer to a {@link Question}. */

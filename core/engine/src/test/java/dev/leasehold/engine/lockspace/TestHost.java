@@ -191,6 +191,12 @@ final class TestHost {
     }
 
     @Override
+    public void survivesOutage(Name lockspace) {
+      boolean isCommon = lockspaces.outages().view(lockspace).orElseThrow().isCommon();
+      hear("outage of " + (isCommon ? "all hosts" : "this host"));
+    }
+
+    @Override
     public void outOfRisk(Name lockspace) {
       hear("outOfRisk");
     }

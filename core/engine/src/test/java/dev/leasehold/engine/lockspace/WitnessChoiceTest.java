@@ -6,10 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.outage.PeerView;
 import dev.leasehold.engine.outage.PeerView.Reachability;
-import dev.leasehold.engine.outage.SplitNotes;
 import dev.leasehold.ondisk.LeaseException;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
@@ -99,23 +97,12 @@ class WitnessChoiceTest {
         });
   }
 
-  private static final class NoSplitNotes implements SplitNotes {
-    @Override
-    public Set<StaleRecord> load() {
-      return Set.of();
-    }
-
-    @Override
-    public void save(Set<StaleRecord> records) {}
-  }
-
   @Test
   void onlyAHostThatRenewsCountsAsUnreachable() {
     WitnessLab.run(
         site -> {
           site.withoutKey.add("d");
-          TestHost a = site.daemon("a");
-          a.lockspaces.outages().detectSplits(_ -> Optional.of(new NoSplitNotes()));
+          TestHost a = site.splitWatcher("a");
           a.join(1, 10);
           TestHost b = site.member("b", 2, 10);
           TestHost _ = site.member("c", 3, 10);

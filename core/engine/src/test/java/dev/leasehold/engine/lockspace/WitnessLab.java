@@ -9,6 +9,8 @@ import dev.leasehold.engine.outage.OutagePolicy;
 import dev.leasehold.engine.outage.OutagePort;
 import dev.leasehold.engine.outage.PromiseMessage;
 import dev.leasehold.engine.outage.PromiseMessage.Question;
+import dev.leasehold.engine.outage.SplitNotes;
+import dev.leasehold.engine.outage.SplitNotes.StaleRecord;
 import dev.leasehold.engine.outage.WitnessNotes;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.resource.fake.Fault;
@@ -92,6 +94,13 @@ final class WitnessLab {
     return host;
   }
 
+  /** Starts a daemon that asks the other hosts for their renewals. */
+  TestHost splitWatcher(String name) {
+    TestHost host = daemon(name);
+    host.lockspaces.outages().detectSplits(_ -> Optional.of(new NoSplitNotes()));
+    return host;
+  }
+
   /** Starts a daemon, and joins the first lockspace. */
   TestHost member(String name, long hostId, int ioTimeout) throws LeaseException {
     TestHost host = daemon(name);
@@ -121,6 +130,16 @@ final class WitnessLab {
 
   static HostState stateOf(long hostId, TestHost observer) {
     return observer.membership().table().view(hostId, observer.clock.bootNanos()).state();
+  }
+
+  private static final class NoSplitNotes implements SplitNotes {
+    @Override
+    public Set<StaleRecord> load() {
+      return Set.of();
+    }
+
+    @Override
+    public void save(Set<StaleRecord> records) {}
   }
 
   private final class Port implements OutagePort {

@@ -7,15 +7,20 @@ import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.engine.outage.Outages;
 import dev.leasehold.engine.outage.Respite;
 import dev.leasehold.engine.resource.fake.Fault;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Predecessor;
+import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Outages that meet a join, a leave, a restart or a reboot of one of two hosts. */
 class WitnessedOutageTest {
@@ -35,6 +40,81 @@ class WitnessedOutageTest {
     while (host.heard("renewed").size() == before) {
       host.lab.sleep(0.1);
     }
+  }
+
+  /**
+   * Joins a, and then b so that b renews that many seconds after a. Returns after a renewal of b.
+   */
+  private static List<TestHost> twoHosts(WitnessLab site, double offset) throws LeaseException {
+    TestHost a = site.splitWatcher("a");
+    a.join(1, 10);
+    awaitRenewal(a);
+    site.lab.sleep(offset);
+    TestHost b = site.splitWatcher("b");
+    b.join(2, 10);
+    site.lab.sleep(70);
+    awaitRenewal(b);
+    return List.of(a, b);
+  }
+
+  @ParameterizedTest
+  @ValueSource(doubles = {0.2, 6, 12, 19})
+  void theFirstAlarmOfAnOutageOfAllHostsSaysSo(double offset) {
+    WitnessLab.run(
+        site -> {
+          List<TestHost> hosts = twoHosts(site, offset);
+          site.away.addAll(List.of("a", "b"));
+          site.lab.sleep(61);
+          for (TestHost host : hosts) {
+            assertThat(host.heard("outage of all hosts")).isNotEmpty();
+            assertThat(host.heard("outage of this host")).isEmpty();
+          }
+
+          site.away.remove("b");
+          site.lab.sleep(30);
+          assertThat(viewOf(hosts.getFirst()).isCommon()).isFalse();
+        });
+  }
+
+  @Test
+  void theAlarmOfOneHostsOutageComesAfterFourIoTimeouts() {
+    WitnessLab.run(
+        site -> {
+          TestHost b = twoHosts(site, 10).getLast();
+          site.away.add("b");
+          site.lab.sleep(41);
+          assertThat(b.heard("outage of this host")).hasSize(1);
+          site.lab.sleep(200);
+          assertThat(b.heard("outage of all hosts")).isEmpty();
+        });
+  }
+
+  /** Host b leaves with a farewell. After a short reboot, the record of a still names it. */
+  @ParameterizedTest
+  @CsvSource({"a, 0, 1", "b, 0, 1", "a, 60, 1", "b, 60, 1", "a, 60, 13", "b, 60, 13"})
+  void aFailoverTakesTheUsualTimeAsSoonAsAHostSeesNoLackOfWitnesses(
+      String observer, int downtime, int offset) {
+    WitnessLab.run(
+        site -> {
+          List<TestHost> hosts = twoHosts(site, offset);
+          TestHost a = hosts.getFirst();
+          hosts.getLast().lockspaces.removeLockspace(Lab.spec(2), true);
+          site.kill(hosts.getLast());
+          site.lab.sleep(downtime);
+          TestHost b = site.splitWatcher("b2");
+          b.join(2, afterBootOfB(1));
+          site.lab.sleep(2);
+
+          Outages seen = (observer.equals("a") ? a : b).lockspaces.outages();
+          assertThat(seen.lacksWitness(Lab.NAME, 1)).isTrue();
+          for (int second = 0; seen.lacksWitness(Lab.NAME, 1); second++) {
+            assertThat(second).isLessThan(90);
+            site.lab.sleep(1);
+          }
+          site.kill(a);
+          site.lab.sleep(190);
+          assertThat(WitnessLab.stateOf(1, b)).isEqualTo(HostState.DEAD);
+        });
   }
 
   @Test

@@ -151,7 +151,8 @@ class StorageOutageRuns {
     String before = processes(lab);
 
     lab.fault("hang", LEASES, "a", "b");
-    assertThat(awaitStatus(lab, "a", "STORAGE OUTAGE")).contains("stopped as early as");
+    String common = "is away for all hosts";
+    awaitStatus(lab, "a", common, text -> text.replaceAll("\\s+", " ").contains(common));
     assertThat(lab.leasehold("a", "guests").succeeded().output())
         .containsPattern("NOT CURRENT: the storage of \\S+ does not answer; last read at ")
         .containsPattern("\nmail +(running|active) +laba");
