@@ -26,6 +26,8 @@ mail='exim4-daemon-light bsd-mailx'
 ssh='openssh-server tcpdump'
 # The suite "trixie-cockpit" is Debian 13 with Cockpit, which gets administrative access through sudo.
 cockpit='cockpit sudo'
+# The suite "trixie-month" is "trixie-cockpit" for month.sh, with an ssh server.
+month='openssh-server netcat-openbsd python3'
 # The suite "trixie-storage" is Debian 13 with the servers and clients of storage.sh, which starts the services that it needs.
 storage='ceph-mon ceph-osd ceph-mds ceph-mgr ceph-fuse ceph-common qemu-block-extra libvirt-daemon-driver-storage-rbd
   libvirt-daemon-driver-storage-iscsi libvirt-daemon-driver-storage-logical glusterfs-server glusterfs-client tgt open-iscsi
@@ -58,6 +60,7 @@ tree() {
   trixie-mail) extended_tree "$tree" "$mail" '' postfix; return ;;
   trixie-ssh) extended_tree "$tree" "$ssh" ''; return ;;
   trixie-cockpit) extended_tree "$tree" "$cockpit" ''; return ;;
+  trixie-month) extended_tree "$tree" "$month" '' '' trixie-cockpit; return ;;
   trixie-storage) extended_tree "$tree" "$storage" "$storage_services"; return ;;
   trixie-stock) extended_tree "$tree" "$stock" "$stock_services" 'sanlock lvm2-lockd'; return ;;
   trixie-selinux) extended_tree "$tree" "$selinux" 'sanlock wdmd' '' trixie-stock; return ;;

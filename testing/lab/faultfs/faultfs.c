@@ -20,6 +20,9 @@
  * After "split" this mount is a replica that has lost its replication: what overwrites a part of a file is kept in
  * memory, where only this mount reads it. Names and new files are still shared. "rejoin" discards those writes.
  *
+ * With FAULTFS_WATCH="OFFSET FILE" in the environment, each write that has landed on this offset of any file appends a line
+ * to FILE, with the time, the path, and the three 16-bit counters that stock/guest.s keeps there.
+ *
  * A hung request stays until its kind gets another command, and is then treated by that: with ok it is
  * carried out, it lands late. SKIP requests pass before one hangs; only COUNT requests hang, if given.
  */
@@ -309,6 +312,22 @@ static int fs_read(const char *path, char *buf, size_t size, off_t off, struct f
   return result;
 }
 
+static void watch(const char *path, const char *buf, size_t size, off_t off) {
+  const char *setting = getenv("FAULTFS_WATCH");
+  unsigned short counters[3];
+  char name[256];
+  long at;
+  if (!setting || sscanf(setting, "%ld %255s", &at, name) != 2) return;
+  if (at < off || at + sizeof counters > off + size) return;
+  FILE *log = fopen(name, "a");
+  if (!log) return;
+  struct timespec t;
+  clock_gettime(CLOCK_REALTIME, &t);
+  memcpy(counters, buf + (at - off), sizeof counters);
+  fprintf(log, "%ld.%03ld %s %d %d %d\n", (long)t.tv_sec, t.tv_nsec / 1000000, path, counters[0], counters[1], counters[2]);
+  fclose(log);
+}
+
 static int fs_write(const char *path, const char *buf, size_t size, off_t off, struct fuse_file_info *fi) {
   if (!strcmp(path, control)) return command(buf, size);
   int e = fault(WRITE);
@@ -318,6 +337,7 @@ static int fs_write(const char *path, const char *buf, size_t size, off_t off, s
   ssize_t n = keep((int)fi->fh, buf, size, off) ? (ssize_t)size : pwrite((int)fi->fh, buf, size, off);
   int result = n < 0 ? -errno : (int)n;
   pthread_rwlock_unlock(&sectors);
+  if (n > 0) watch(path, buf, (size_t)n, off);
   return result;
 }
 

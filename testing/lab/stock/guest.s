@@ -3,6 +3,7 @@
 # its I/O errors. It reads them only when it boots, so the request that hangs in a fault is always a write.
 # It halts between its writes, also while its disk hangs, and obeys the power button.
         .code16
+        .ifndef pause; .set pause, 20; .endif                           # The ticks between two writes; as --defsym changes that.
         .set boots, 0x8000; .set writes, boots+2; .set errors, boots+4
         xor %ax, %ax; mov %ax, %ds; mov %ax, %es; mov %ax, %ss; mov $0x7c00, %sp
         cli; movl $tick, 0x1c0
@@ -22,7 +23,7 @@ write:  incw writes; mov $0x301, %ax; call disk
 disk:   mov $boots, %bx; mov $2, %cx; mov $0x80, %dx; movb $1, busy; int $0x13; movb $0, busy
         jnc 1f; incw errors
 1:      ret
-sleep:  mov $20, %cx; sti
+sleep:  mov $pause, %cx; sti
 1:      hlt; loop 1b; ret
 tick:   pusha; mov $0x0c, %al; out %al, $0x70; in $0x71, %al; mov $0x20, %al; out %al, $0xa0; out %al, $0x20
         cmpb $0, %cs:busy; je 1f
