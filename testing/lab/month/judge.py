@@ -254,6 +254,7 @@ def main(records, io_timeout):
         Write(float(at), path.suffix[1:], Path(image).stem, *map(int, counters))
         for path in records.glob("writes.*")
         for at, image, *counters in rows(path)
+        if image.endswith(".qcow2")
     )
     # A phase lasts until the next one begins. A fault has the messages from its moment until the next fault.
     phases = []
