@@ -22,7 +22,7 @@ CLAUSES = {
     "will_restart": rf"guests? (?P<guests>{GUESTS}) will restart on (?P<hosts>{HOSTS}) at {TIME}",
     "will_not_restart": rf"guests? (?P<guests>{GUESTS}) will not restart automatically",
     "failed_over": rf"guest (?P<guest>{GUEST}) was restarted on (?P<host>{HOST}) after about (?P<seconds>\d+) s without a heartbeat, at {TIME}",
-    "crashed": rf"guest (?P<guest>{GUEST}) was restarted on (?P<host>{HOST}) after a crash of its QEMU, at {TIME}",
+    "crashed": rf"guest (?P<guest>{GUEST}) was restarted on (?P<host>{HOST}) after its QEMU had crashed or was killed, at {TIME}",
     "guest_down": rf"guest (?P<guest>{GUEST})\b[^;]* is DOWN",
     "will_stop": r"stopped in (?P<number>\d+) (?P<unit>s|min)\b",
 }

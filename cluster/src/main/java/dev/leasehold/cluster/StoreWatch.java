@@ -12,6 +12,7 @@ import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
+import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
@@ -40,6 +41,8 @@ public final class StoreWatch {
 
   /** When the disks of unresponsive hosts become free, by the boot-time clock. */
   private final RecentMembers<Long> freeAt = new RecentMembers<>();
+
+  private volatile Optional<Long> doubtsUntil = Optional.empty();
 
   /**
    * Watches the store that an engine joins. A daemon uses {@link Cluster#watch} instead.
@@ -73,11 +76,21 @@ public final class StoreWatch {
         || manager.lockspaces().find(LOCKSPACE).flatMap(LockspaceView::lastResult).isPresent();
   }
 
-  /**
-   * Whether this host keeps its leases through an outage, in which no heartbeat proves anything.
-   */
+  /** Whether this host keeps its leases through an outage of the storage now. */
   public boolean isInOutage() {
     return manager.lockspaces().find(LOCKSPACE).filter(LockspaceView::survivesOutage).isPresent();
+  }
+
+  /**
+   * Whether a missing heartbeat may be due to an outage of the storage for all hosts. That is so
+   * until the other hosts have had the time to renew after this host's own outage.
+   */
+  public boolean doubtsHeartbeats() {
+    long now = clock.bootNanos();
+    if (isInOutage()) {
+      doubtsUntil = Optional.of(now + Timing.maxPause(ioTimeout).toNanos());
+    }
+    return doubtsUntil.filter(until -> now - until < 0).isPresent();
   }
 
   /**

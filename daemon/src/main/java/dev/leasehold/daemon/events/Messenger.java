@@ -359,7 +359,12 @@ public final class Messenger {
       Problem chief = incident.chief();
       Optional<String> finder = finderOf(incident);
       boolean awaitsRestarts = incident instanceof HostAbsent && before.isPresent();
-      if (isTurn(id, /* isEnd= */ false, patienceFor(incident, finder), finder, awaitsRestarts)) {
+      if (isTurn(
+          id,
+          /* isEnd= */ false,
+          patienceFor(incident, finder, before.isPresent()),
+          finder,
+          awaitsRestarts)) {
         Message message =
             new Message(
                 id,
@@ -419,11 +424,14 @@ public final class Messenger {
     }
 
     /** A finder does not wait, because its problem may be over before the others learn of it. */
-    private Duration patienceFor(Incident incident, Optional<String> finder) {
+    private Duration patienceFor(Incident incident, Optional<String> finder, boolean wasTold) {
       return switch (incident) {
         case Incident.CoverLost _ -> RECOVERY;
         case HostAbsent it when it.host().kind() == Absence.Kind.REJOINED -> RECOVERY;
         case HostAbsent _ -> GATHERING;
+        // When the storage comes back, one host renews first, and the others seem alone in their
+        // outage.
+        case Incident.StorageAway it when wasTold && it.chief().kind().stopsRenewals() -> TURN;
         default -> finder.equals(Optional.of(ownName())) ? Duration.ZERO : GATHERING;
       };
     }

@@ -553,10 +553,13 @@ public final class ClusterOverview {
     }
   }
 
-  private static Optional<Absence.Kind> absenceBy(Liveness liveness) {
+  private Optional<Absence.Kind> absenceBy(Liveness liveness) {
     return switch (liveness) {
       case ALIVE, UNKNOWN, LATE -> Optional.empty();
-      case UNRESPONSIVE -> Optional.of(Absence.Kind.UNRESPONSIVE);
+      case UNRESPONSIVE ->
+          ports.cluster().doubtsHeartbeats()
+              ? Optional.empty()
+              : Optional.of(Absence.Kind.UNRESPONSIVE);
       case DEAD, FENCED -> Optional.of(Absence.Kind.DOWN);
       case LEFT, REPLACED -> Optional.of(Absence.Kind.OFFLINE);
     };

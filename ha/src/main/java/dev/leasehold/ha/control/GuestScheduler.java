@@ -116,7 +116,7 @@ public final class GuestScheduler {
   record Circumstances(
       Optional<Member> member,
       boolean mayStart,
-      boolean isInOutage,
+      boolean doubtsHeartbeats,
       List<StoreLoss> losses,
       long definitions,
       boolean hasWatchdog,
@@ -248,7 +248,7 @@ public final class GuestScheduler {
         ports.starts().canCallLibvirt(),
         isRetired,
         ports.starts().hasLibvirtAnswered(),
-        ports.cluster().isInOutage(),
+        ports.cluster().doubtsHeartbeats(),
         ports.daemon().losses(),
         ports.cluster().extended(Duration.ZERO, Work.TRANSFERS_IN_STEP));
   }
@@ -451,7 +451,7 @@ public final class GuestScheduler {
         new Circumstances(
             host.member(),
             host.mayStart(),
-            host.isInOutage(),
+            host.doubtsHeartbeats(),
             host.losses(),
             definitions,
             ports.daemon().hasWatchdog(),

@@ -397,8 +397,8 @@ public record GuestMachine(GuestView view) {
       return wasReset ? Decision.of(UNKNOWN, GuestReason.HOST_WAS_RESET) : onLiveHost(record);
     }
     // Storage that refuses this host's renewals may refuse those of the guest's host, too.
-    return view.host().isInOutage()
-        ? Decision.of(UNKNOWN, CLUSTER_UNREADABLE)
+    return view.host().doubtsHeartbeats()
+        ? Decision.of(UNKNOWN, HOST_UNRESPONSIVE)
         : onUnresponsiveHost(record, wasReset ? GuestReason.HOST_WAS_RESET : HOST_UNRESPONSIVE);
   }
 

@@ -50,7 +50,7 @@ public record GuestView(
    * @param canCallLibvirt whether libvirt would answer a start now
    * @param isRetired whether the daemon is about to exit
    * @param hasLibvirtAnswered whether libvirt has finished its own autostart
-   * @param isInOutage whether it keeps its leases through an outage of the storage
+   * @param doubtsHeartbeats whether an outage of the storage may explain a missing heartbeat
    * @param losses the lockspaces that this host has lost
    * @param storageDelay by how much slow storage extends the time limits of orders
    */
@@ -64,7 +64,7 @@ public record GuestView(
       boolean canCallLibvirt,
       boolean isRetired,
       boolean hasLibvirtAnswered,
-      boolean isInOutage,
+      boolean doubtsHeartbeats,
       List<StoreLoss> losses,
       Duration storageDelay) {
 

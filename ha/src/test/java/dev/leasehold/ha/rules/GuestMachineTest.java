@@ -73,6 +73,7 @@ class GuestMachineTest {
   private String machine = "m2";
   private Member me = KVM2;
   private int fireTimeout = 60;
+  private boolean doubtsHeartbeats;
   private long joinedAt = -LONG;
   private long second;
   private Optional<Decision> last = Optional.empty();
@@ -188,6 +189,15 @@ class GuestMachineTest {
 
     leases.put("/web", free(KVM1, 5));
     assertThat(decide().action()).isEqualTo(Action.NONE);
+  }
+
+  @Test
+  void anOutageAnnouncesNoFailover() {
+    liveness.put(KVM1, UNRESPONSIVE);
+    assertThat(decide().state()).isEqualTo(GuestState.FAILING_OVER);
+
+    doubtsHeartbeats = true;
+    assertThat(decide().state()).isEqualTo(GuestState.UNKNOWN);
   }
 
   @Test
@@ -411,7 +421,7 @@ class GuestMachineTest {
             true,
             false,
             true,
-            false,
+            doubtsHeartbeats,
             losses,
             Duration.ZERO);
     FailoverFacts facts =

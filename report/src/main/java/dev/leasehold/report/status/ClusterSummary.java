@@ -89,6 +89,10 @@ final class ClusterSummary {
 
   /** A guest stands still during a part of its move, and no record shows when that begins. */
   private String unconfirmed() {
+    if (report.outages().stream().anyMatch(it -> it.announcedUntil().isPresent())) {
+      return "An outage of the storage is announced, so a failover would wait; no guest is known to"
+          + " be down";
+    }
     List<Guest> moving =
         started.stream()
             .filter(

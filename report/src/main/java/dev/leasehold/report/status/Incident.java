@@ -126,7 +126,8 @@ public sealed interface Incident
     /** In a cluster, a loss of leases is no news after a message that has named its time. */
     private Optional<String> consequenceOf(Problem problem) {
       return switch (problem.kind()) {
-        case STORAGE_OUTAGE, STORAGE_FULL -> Optional.of(problem.isUnreachable() ? "wait" : "stop");
+        case STORAGE_OUTAGE, STORAGE_FULL ->
+            problem.isUnreachable() ? Optional.empty() : Optional.of("stop");
         case LEASE_AT_RISK -> Optional.of("stop");
         case LEASE_LOST -> Optional.of(isInCluster ? "stop" : "loss");
         case HOST_ID_CONFLICT -> Optional.of("danger");
