@@ -36,7 +36,7 @@ class AdviceTest {
             ProblemKind.JOURNAL_UNWRITABLE)) {
       Problem problem = kind.problem().because("I/O error");
       assertThat(ProblemText.sentence(problem))
-          .endsWith("I/O error; " + ProblemText.remedy(problem));
+          .endsWith("I/O error; " + ProblemText.remedy(problem).text());
     }
   }
 

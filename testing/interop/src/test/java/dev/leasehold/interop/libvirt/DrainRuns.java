@@ -485,7 +485,7 @@ class DrainRuns {
           shutDown(lab, "suspend");
           await(
               "status names the offline host",
-              () -> status(lab, "b").contains("host laba has been down since"));
+              () -> status(lab, "b").contains("host laba is offline"));
           await(
               "web waits",
               () ->

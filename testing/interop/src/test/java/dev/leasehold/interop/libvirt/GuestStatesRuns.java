@@ -123,7 +123,7 @@ class GuestStatesRuns {
     awaitRow(lab, "b", "web +running +labb");
     awaitRow(lab, "b", "exempt +failed +laba");
     assertThat(virsh(lab, "b", "list --name")).doesNotContain("exempt", "plain");
-    assertThat(lab.query("b", "status").output()).contains("host laba has been down since");
+    assertThat(lab.query("b", "status").output()).contains("host laba is offline");
     lab.keepPage("b", "offline");
   }
 
