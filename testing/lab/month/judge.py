@@ -24,7 +24,9 @@ CLAUSES = {
     "failed_over": rf"guest (?P<guest>{GUEST}) was restarted on (?P<host>{HOST}) after about (?P<seconds>\d+) s without a heartbeat, at {TIME}",
     "crashed": rf"guest (?P<guest>{GUEST}) was restarted on (?P<host>{HOST}) after its QEMU had crashed or was killed, at {TIME}",
     "guest_down": rf"guest (?P<guest>{GUEST})\b[^;]* is DOWN",
-    "will_stop": r"stopped in (?P<number>\d+) (?P<unit>s|min)\b",
+    "will_stop": rf"stopped (?:in (?P<number>\d+) (?P<unit>s|min)\b|(?:as early as|at) {TIME})",
+    "continued": rf"guests? (?P<guests>{GUESTS}) continued without a restart",
+    "since": rf"(?:since|fault at|failure at) {TIME}",
 }
 # These words state something about a guest. They may stand only in a clause above, because only those are checked.
 CLAIMS = r"was restarted|were restarted|will restart|without a restart|is DOWN"
@@ -171,8 +173,8 @@ class Incident:
         if kinds & {"down", "back"}:
             complete = {"failed_over": self.lost_with_ha}
         for kind, guests in complete.items():
-            if guests_in(kind) != guests:
-                yield f"has the clause {kind} for {sorted(guests_in(kind))}, instead of {sorted(guests)}"
+            for guest in sorted(guests - guests_in(kind)):
+                yield f"lacks the clause {kind} for {guest}"
 
     # One method for each clause yields what contradicts it.
 
@@ -192,13 +194,21 @@ class Incident:
         # The last renewal is up to one interval before the fault, and another host reads it up to one interval later.
         last = max((outage.last.time for outage in self.outages.values()), default=self.begin)
         if not -self.renewal - 2 <= stated_time(message, match) - last <= self.renewal + PAUSE:
-            yield f"its guests wrote until {clock(last)}"
+            yield f"the guests wrote until {clock(last)}"
+
+    since = heartbeat
+
+    def continued(self, message, match):
+        for guest in sorted(names(GUEST, match["guests"]) & self.lost):
+            yield f"{guest} has booted anew"
 
     def will_restart(self, message, match):
         # The host polls before it starts a guest, and starts one after the other.
         for guest in names(GUEST, match["guests"]) & self.lost:
             first = self.outages[guest].first
-            if not -2 <= first.time - stated_time(message, match) <= self.renewal + START:
+            if guest not in WITH_HA:
+                yield f"{guest} has no HA"
+            elif not -2 <= first.time - stated_time(message, match) <= self.renewal + START:
                 yield f"{guest} began to write at {clock(first.time)}"
 
     def will_not_restart(self, message, match):
@@ -234,9 +244,9 @@ class Incident:
             yield "that guest was writing"
 
     def will_stop(self, message, match):
-        left = OUTAGE_TOLERANCE - (message.time - self.begin)
-        if self.name == "nas-reboot" and int(match["number"]) * {"s": 1, "min": 60}[match["unit"]] < left - 90:
-            yield f"the guests had {left:.0f} s"
+        stop = stated_time(message, match) if match["time"] else message.time + int(match["number"]) * {"s": 1, "min": 60}[match["unit"]]
+        if self.name == "nas-reboot" and stop < self.begin + OUTAGE_TOLERANCE - 90:
+            yield f"the guests had until {clock(self.begin + OUTAGE_TOLERANCE)}"
 
 
 def damaged(writes):
