@@ -45,6 +45,7 @@ public final class Facts {
           Field.VALUE,
           Field.PID,
           Field.HALT,
+          Field.STORAGE,
           Field.REPORTED_BY,
           Field.SINCE);
 

@@ -56,7 +56,9 @@ final class MessageEvents {
 
   /** Returns the message that an event records. One of an earlier version has the serial 0. */
   static Optional<Message> messageIn(DaemonEvent event) {
-    if (!event.isOfIncident()) {
+    // An earlier version had one incident of lost cover for each host, which must not seem to end.
+    if (!event.isOfIncident()
+        || event.fact(DaemonEvent.INCIDENT).startsWith(ProblemKind.HOST_LOSS_NOT_COVERED.text())) {
       return Optional.empty();
     }
     Problem cause = Facts.problem(event).orElseGet(ProblemKind.OTHER::problem);

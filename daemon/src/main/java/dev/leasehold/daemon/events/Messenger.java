@@ -521,7 +521,11 @@ public final class Messenger {
 
     /** Whether there is evidence that an incident is over which this host no longer finds. */
     private boolean isOver(String id, Optional<Message> before) {
-      if (published.open().contains(id) || live().anyMatch(it -> it.alarms().open().contains(id))) {
+      // Slow storage makes a host late, whose problems last all the same.
+      Stream<Peer> present =
+          others().filter(it -> it.liveness().isLive() || it.liveness() == Liveness.LATE);
+      if (published.open().contains(id)
+          || present.anyMatch(it -> it.alarms().open().contains(id))) {
         return false;
       }
       List<String> finders = before.map(Message::finders).orElse(List.of());
@@ -684,10 +688,11 @@ public final class Messenger {
             .toList();
   }
 
-  private static Stream<Message> latestFirst(Map<String, Message> messages) {
+  /** Old ends come last, because an offer has room for only the first messages. */
+  private Stream<Message> latestFirst(Map<String, Message> messages) {
     return messages.values().stream()
         .sorted(
-            Comparator.comparing(Message::isEnd)
+            Comparator.comparing((Message it) -> it.isEnd() && !isRecent(it.at()))
                 .thenComparing(Message::at, Comparator.reverseOrder()));
   }
 

@@ -392,8 +392,8 @@ class EventLogTest {
     List<String> told = lines();
     assertThat(told.getFirst())
         .startsWith(
-            "ERROR event=late_writes lockspace=\"LS\" pid=4242 incident=\"storage in LS\""
-                + " msg=\"process 4242 (guest")
+            "ERROR event=late_writes lockspace=\"LS\" pid=4242 storage=\"nas:/images (nfs4)\""
+                + " incident=\"storage in LS\" msg=\"process 4242 (guest")
         .contains("nas:/images (nfs4)", "reset at TIME unless");
     assertThat(told.getLast()).contains("there is no watchdog", "Power it off");
     assertThat(registry.problems()).hasSize(2);

@@ -42,12 +42,15 @@ public record PublishedAlarms(
   /** The most items of each list in one offer. */
   private static final int MAX_ITEMS = 60;
 
+  /** The other hosts take an incident for over that is left out, and ids need little room. */
+  private static final int MAX_OPEN = 1000;
+
   private static final int MAX_TEXT = 2000;
 
   /** Copies the lists, without the items that do not fit into an offer. */
   public PublishedAlarms {
     problems = problems.stream().limit(MAX_ITEMS).toList();
-    open = open.stream().limit(MAX_ITEMS).toList();
+    open = open.stream().limit(MAX_OPEN).toList();
     messages = messages.stream().limit(MAX_ITEMS).toList();
     restarts = restarts.stream().limit(MAX_ITEMS).toList();
   }

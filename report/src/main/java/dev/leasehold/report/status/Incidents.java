@@ -166,6 +166,8 @@ public final class Incidents {
           case HOST_LOSS_NOT_COVERED -> COVER;
           case SETTINGS_PENDING, STORAGE_NEARLY_FULL, STORAGE_SPLIT, NO_ROOM_FOR_LEASES ->
               kind.text();
+          // Slow storage may last for weeks, and must not keep the incident of an outage open.
+          case STORAGE_SLOW -> kind.text();
           default ->
               switch (typeOf(problem)) {
                 case HOST_ABSENT -> ofHost(absentHostOf(problem));
