@@ -7,8 +7,8 @@ import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.status.Headline;
-import dev.leasehold.report.status.Incident;
 import dev.leasehold.report.status.IncidentRow;
+import dev.leasehold.report.status.IncidentType;
 import java.time.Instant;
 import java.util.EnumMap;
 import java.util.List;
@@ -58,7 +58,7 @@ final class ProblemLines {
       return;
     }
     text.append(heading(incident));
-    if (incident.type().equals(Optional.of(Incident.Type.HOST_ABSENT))) {
+    if (incident.type().equals(Optional.of(IncidentType.HOST_ABSENT))) {
       if (!headline.line().contains(incident.summary())) {
         text.append("\n    ").append(incident.summary());
       }

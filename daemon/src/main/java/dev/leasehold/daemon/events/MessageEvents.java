@@ -14,6 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -120,24 +121,25 @@ final class MessageEvents {
   }
 
   /**
-   * Returns the checksum of the fact that tells of a restart. One fact stands for all restarts that
-   * one host has made after one failure, because there may be hundreds.
+   * Returns the checksum of the fact that tells of each restart. One fact stands for all restarts
+   * that one host has made after one failure of a host, because there may be hundreds.
    *
-   * @param all the restarts of the incident, the oldest first
+   * @param restarts the restarts of one incident, the oldest first
    */
-  static String checksumOf(Restart restart, List<Restart> all) {
-    Restart latest =
-        restart.end() == GuestRecord.End.CRASHED
-            ? restart
-            : all.reversed().stream()
-                .filter(
-                    it ->
-                        it.host().equals(restart.host())
-                            && it.lost().equals(restart.lost())
-                            && it.end() == restart.end())
-                .findFirst()
-                .orElse(restart);
-    return checksum("restart on " + latest.host() + " at " + latest.at());
+  static Map<Restart, String> checksumsOf(List<Restart> restarts) {
+    Map<List<?>, String> ofGroups = new HashMap<>();
+    Map<Restart, String> checksums = new HashMap<>();
+    for (Restart it : restarts.reversed()) {
+      List<?> group =
+          it.end() == GuestRecord.End.CRASHED
+              ? List.of(it)
+              : List.of(it.host(), it.lost(), it.end());
+      checksums.put(
+          it,
+          ofGroups.computeIfAbsent(
+              group, _ -> checksum("restart on " + it.host() + " at " + it.at())));
+    }
+    return checksums;
   }
 
   private static String checksum(String fact) {

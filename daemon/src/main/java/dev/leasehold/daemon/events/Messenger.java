@@ -440,9 +440,10 @@ public final class Messenger {
     private List<Restart> untoldRestarts(String id, Set<String> toldOfIncident) {
       List<String> told = last.containsKey(id) ? last.get(id).told() : List.of();
       List<Restart> all = restarts.getOrDefault(id, List.of());
+      Map<Restart, String> checksums = MessageEvents.checksumsOf(all);
       return all.stream()
           .filter(it -> !it.end().isMaintenance() || isAfterToldAbsence(it, toldOfIncident))
-          .filter(it -> !told.contains(MessageEvents.checksumOf(it, all)))
+          .filter(it -> !told.contains(checksums.get(it)))
           .toList();
     }
 
@@ -453,7 +454,7 @@ public final class Messenger {
 
     private List<String> withRestarts(String id, Set<String> told) {
       List<Restart> all = restarts.getOrDefault(id, List.of());
-      return Stream.concat(all.stream().map(it -> MessageEvents.checksumOf(it, all)), told.stream())
+      return Stream.concat(MessageEvents.checksumsOf(all).values().stream(), told.stream())
           .distinct()
           .sorted()
           .toList();

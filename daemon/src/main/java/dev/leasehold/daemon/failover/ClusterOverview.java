@@ -584,8 +584,9 @@ public final class ClusterOverview {
                     it.decision().failoverAt().isPresent() && it.record().run().host().equals(host))
             .map(GuestScheduler.Status::record)
             .toList();
+    // A host that is back has the first right to its guests, which the placement does not know.
     List<String> targets =
-        leaving.isEmpty()
+        leaving.isEmpty() || kind == Absence.Kind.REJOINED
             ? List.of()
             : new Placement(cluster.facts())
                 .of(leaving).stream().flatMap(it -> it.target().stream()).map(Offer::host).toList();

@@ -149,6 +149,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
     this.checkWanted = context.tasks().newSignal();
     this.offerWanted = context.tasks().newSignal();
     this.site = new DaemonSite(context, config, fitness);
+    context.events().incidents().takeTurnsWith(() -> overview.flatMap(ClusterOverview::peers));
   }
 
   /**
@@ -216,7 +217,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
     ClusterOverview shown =
         new ClusterOverview(context.manager(), ports, scheduler, Optional.of(outlook));
     overview = Optional.of(shown);
-    context.events().incidents().takeTurnsWith(shown::peers);
+
     LibvirtGuestList list =
         new LibvirtGuestList(
             ConfigFiles.LIBVIRT.resolve("qemu"), ConfigFiles.RUNNING_GUESTS, config.localDisks());

@@ -27,15 +27,6 @@ public sealed interface Incident
         Incident.DataInDanger,
         Incident.CoverLost,
         Incident.Flaw {
-  /** The types of incidents, as JSON names them. */
-  enum Type {
-    HOST_ABSENT,
-    STORAGE_AWAY,
-    GUEST_DOWN,
-    DATA_IN_DANGER,
-    COVER_LOST,
-    FLAW
-  }
 
   /**
    * Returns the incident's name, which is the same on all hosts: {@code host kvm1}, for example.
@@ -46,14 +37,14 @@ public sealed interface Incident
   List<Problem> details();
 
   /** Returns the type of this incident. */
-  default Type type() {
+  default IncidentType type() {
     return switch (this) {
-      case HostAbsent _ -> Type.HOST_ABSENT;
-      case StorageAway _ -> Type.STORAGE_AWAY;
-      case GuestDown _ -> Type.GUEST_DOWN;
-      case DataInDanger _ -> Type.DATA_IN_DANGER;
-      case CoverLost _ -> Type.COVER_LOST;
-      case Flaw _ -> Type.FLAW;
+      case HostAbsent _ -> IncidentType.HOST_ABSENT;
+      case StorageAway _ -> IncidentType.STORAGE_AWAY;
+      case GuestDown _ -> IncidentType.GUEST_DOWN;
+      case DataInDanger _ -> IncidentType.DATA_IN_DANGER;
+      case CoverLost _ -> IncidentType.COVER_LOST;
+      case Flaw _ -> IncidentType.FLAW;
     };
   }
 

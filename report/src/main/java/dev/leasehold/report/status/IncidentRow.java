@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  */
 public record IncidentRow(
     String id,
-    Optional<Incident.Type> type,
+    Optional<IncidentType> type,
     Level level,
     String summary,
     Optional<String> action,

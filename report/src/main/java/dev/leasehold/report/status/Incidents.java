@@ -9,7 +9,6 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Absence;
 import dev.leasehold.report.Report.Guest;
-import dev.leasehold.report.status.Incident.Type;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -73,7 +72,7 @@ public final class Incidents {
     for (Problem problem : this.problems) {
       if (isInStore(problem) && problem.needsAttention()) {
         faults.add(ownId(problem));
-        if (typeOf(problem) == Type.STORAGE_AWAY && problem.isAlarming()) {
+        if (typeOf(problem) == IncidentType.STORAGE_AWAY && problem.isAlarming()) {
           storageAlarms.putIfAbsent(problem.get(Field.GUEST), ownId(problem));
         }
       }
@@ -107,15 +106,15 @@ public final class Incidents {
     return id.startsWith(HOST) ? Optional.of(id.substring(HOST.length())) : Optional.empty();
   }
 
-  private static Type typeOf(Problem problem) {
+  private static IncidentType typeOf(Problem problem) {
     return switch (problem.kind()) {
-      case HOST_SILENT, HOST_OFFLINE, FENCE_FAILED, GUESTS_DOWN -> Type.HOST_ABSENT;
-      case DISK_UNAVAILABLE, LATE_WRITES, HOLDER_STUCK -> Type.STORAGE_AWAY;
+      case HOST_SILENT, HOST_OFFLINE, FENCE_FAILED, GUESTS_DOWN -> IncidentType.HOST_ABSENT;
+      case DISK_UNAVAILABLE, LATE_WRITES, HOLDER_STUCK -> IncidentType.STORAGE_AWAY;
       case GUEST_HALTED ->
           List.of("io_error", "no_space").contains(problem.get(Field.HALT))
-              ? Type.STORAGE_AWAY
-              : Type.GUEST_DOWN;
-      case GUEST_DOWN, GUESTS_STOPPED -> Type.GUEST_DOWN;
+              ? IncidentType.STORAGE_AWAY
+              : IncidentType.GUEST_DOWN;
+      case GUEST_DOWN, GUESTS_STOPPED -> IncidentType.GUEST_DOWN;
       case STORAGE_SPLIT,
           SPLIT_BRAIN,
           GUEST_WITHOUT_LEASES,
@@ -130,7 +129,7 @@ public final class Incidents {
           NAMESAKE_HAS_RUN,
           STORE_NOT_SHARED,
           LEASES_HIDDEN ->
-          Type.DATA_IN_DANGER;
+          IncidentType.DATA_IN_DANGER;
       case HOST_LOSS_NOT_COVERED,
           OUTAGE_NOT_SURVIVED,
           HOST_UNFIT,
@@ -138,8 +137,9 @@ public final class Incidents {
           HOST_DRAINED,
           FAILOVER_FAILS,
           DEFINITION_NOT_KEPT ->
-          Type.COVER_LOST;
-      default -> OF_STORAGE.contains(problem.kind()) ? Type.STORAGE_AWAY : Type.FLAW;
+          IncidentType.COVER_LOST;
+      default ->
+          OF_STORAGE.contains(problem.kind()) ? IncidentType.STORAGE_AWAY : IncidentType.FLAW;
     };
   }
 
@@ -158,7 +158,7 @@ public final class Incidents {
           case GUEST_DOWN -> ofGuest(problem.subject());
           // A full or failing share halts many guests at once.
           case GUEST_HALTED ->
-              typeOf(problem) == Type.STORAGE_AWAY
+              typeOf(problem) == IncidentType.STORAGE_AWAY
                   ? "halted guests on " + finderOf(problem)
                   : ofGuest(problem.subject());
           case LIBVIRT_UNPROTECTED, HOST_UNPROTECTED -> LIBVIRT + hostOf(problem);
@@ -231,7 +231,7 @@ public final class Incidents {
         .filter(it -> isInStore(it) && it.needsAttention())
         .filter(
             it ->
-                typeOf(it) == Type.HOST_ABSENT
+                typeOf(it) == IncidentType.HOST_ABSENT
                     || it.kind() == ProblemKind.HOST_UNFIT
                     || it.kind() == ProblemKind.FAILOVER_FAILS)
         .findFirst()
@@ -279,8 +279,8 @@ public final class Incidents {
     }
     absences.forEach(
         (id, host) -> {
-          // A drained host that is switched off is no incident.
-          if (host.kind() == Absence.Kind.UNRESPONSIVE
+          // A drained host that is shut down in order is no incident.
+          if (host.kind() != Absence.Kind.OFFLINE
               || !stranded.getOrDefault(id, List.of()).isEmpty()) {
             groups.putIfAbsent(id, List.of());
           }
