@@ -112,7 +112,7 @@ public final class Reports {
                     it.kind() == ProblemKind.DAEMON_DOWN
                         || (detail == Detail.VERDICT && it.isAlarming()));
     if ((isOwnStatus && daemon.here().isEmpty()) || (purpose == Purpose.STATUS && isUrgent)) {
-      StatusDocument report = StatusDocument.ofProblems(host, HostPorts.clock().wallTime());
+      StatusDocument report = maker.withoutReading(host);
       return new Reported(directory, report, /* hasStore= */ false);
     }
     known = Optional.of(host);

@@ -25,7 +25,9 @@ import dev.leasehold.report.verdict.ProblemList;
 import dev.leasehold.report.verdict.RecordedGuests;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.report.verdict.StopOutcome;
+import java.time.Duration;
 import java.time.Instant;
+import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -57,7 +59,7 @@ public final class HostStatus {
   }
 
   /** Returns what is known of the lease store. */
-  public StoreReport store() {
+  StoreReport store() {
     return store;
   }
 
@@ -146,19 +148,13 @@ public final class HostStatus {
   }
 
   /** Returns this host's problems and those that the store shows, the most urgent first. */
-  public List<Problem> problems() {
+  private List<Problem> problems() {
     List<Problem> own = host.problems(store.hangs(), now);
     // A host in danger may not have read the store, and other hosts may only seem unresponsive.
     boolean isInDanger = own.stream().anyMatch(it -> it.isDanger() && it.needsAttention());
     List<Problem> found = new ArrayList<>(isInDanger ? List.of() : problemsInStore());
     host.report().map(Report::problemsOfOthers).ifPresent(found::addAll);
     return ProblemList.merge(own, found);
-  }
-
-  /** Returns the first line of {@code status} for the result of {@link #problems}. */
-  public Headline headline(List<Problem> problems) {
-    Optional<Report> cluster = cluster().filter(_ -> store.fault().isEmpty());
-    return Headline.of(host.usage(store.hangs()), problems, cluster);
   }
 
   /** Returns the daemon's report, if the store is that of its cluster. */
@@ -240,13 +236,14 @@ public final class HostStatus {
       Optional<GuestSource> guests,
       Optional<StatusDocument.PagePart> page) {
     List<Problem> problems = problems();
+    LeaseUsage usage = host.usage(store.hangs());
     Optional<Report> listed = host.report().map(it -> detail == Detail.STATUS ? shortened(it) : it);
     Optional<Instant> guestsReadAt = guests.flatMap(GuestSource::guestsReadAt).map(this::wallTime);
     return new StatusDocument(
         StatusDocument.VERSION,
         now,
-        StatusDocument.utcOffsetAt(now),
-        headline(problems),
+        Duration.ofSeconds(now.atZone(ZoneId.systemDefault()).getOffset().getTotalSeconds()),
+        Headline.of(usage, problems, cluster().filter(_ -> store.fault().isEmpty())),
         IncidentRow.all(problems, host.report()),
         problems,
         shown.staleness(guestsReadAt.or(shown::readAt), now),
@@ -260,7 +257,7 @@ public final class HostStatus {
         LeaseRow.of(shown.leases(), shown.hosts()),
         shown.fault(),
         shown.readAt(),
-        host.usage(store.hangs()),
+        usage,
         host.losses().stream()
             .flatMap(loss -> loss.holders().stream().map(it -> lossOf(loss, it)))
             .toList(),

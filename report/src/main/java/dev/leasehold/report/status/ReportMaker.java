@@ -70,6 +70,15 @@ public final class ReportMaker {
     this.clock = clock;
   }
 
+  /** Returns a document from what is known already, and starts no read of the store. */
+  public StatusDocument withoutReading(HostKnowledge host) {
+    return known(host).answer(Detail.HOSTS, Optional.empty(), Optional.empty()).orElseThrow();
+  }
+
+  private HostStatus known(HostKnowledge host) {
+    return new HostStatus(host, scanner, mode, clock);
+  }
+
   /**
    * Returns the present status for the page, and starts the reads for the page's next refresh.
    *
@@ -78,10 +87,10 @@ public final class ReportMaker {
   public HostStatus current(HostKnowledge host, boolean readsLeases) {
     long now = clock.bootNanos();
     if (!claimPageRefresh(now) || !host.mayRead()) {
-      return new HostStatus(host, scanner, mode, clock);
+      return known(host);
     }
     readHosts(host, now);
-    HostStatus known = new HostStatus(host, scanner, mode, clock);
+    HostStatus known = known(host);
     // The page shows no leases, but its verdict depends on them if guests may be down.
     if (!readsLeases || !known.mayGuestsBeDown()) {
       return known;
@@ -92,7 +101,7 @@ public final class ReportMaker {
     }
     scanner.wantAllLeases(now);
     awaitBriefly(now);
-    return new HostStatus(host, scanner, mode, clock);
+    return known(host);
   }
 
   private void awaitBriefly(long askedAt) {
@@ -144,7 +153,7 @@ public final class ReportMaker {
     if (mayRead) {
       wait.awaitReads(/* withLeases= */ false);
     }
-    HostStatus first = new HostStatus(host, scanner, mode, clock);
+    HostStatus first = known(host);
 
     LeaseQuery query = question.query().given(first.leaseNames());
     boolean readsLeases = readLeases(first, detail, askedAt);
@@ -169,8 +178,7 @@ public final class ReportMaker {
     }
     // A HostStatus is costly in a large cluster, so the first one is reused unless it may be stale.
     boolean isOld = readsGuests || hasPassed(KEEP_ALIVE, askedAt);
-    HostStatus status =
-        isOld || hasRead ? new HostStatus(isOld ? later.get() : host, scanner, mode, clock) : first;
+    HostStatus status = isOld || hasRead ? known(isOld ? later.get() : host) : first;
     return status.answer(detail, found, guests);
   }
 

@@ -13,7 +13,6 @@ import dev.leasehold.report.verdict.LeaseUsage;
 import dev.leasehold.report.verdict.StopOutcome;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.ZoneId;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -131,41 +130,6 @@ public record StatusDocument(
       HolderLabel holder,
       StopOutcome outcome,
       Optional<Instant> ended) {}
-
-  /** Returns a document that has only this host's problems, and nothing from its store. */
-  public static StatusDocument ofProblems(HostKnowledge host, Instant now) {
-    List<Problem> problems = host.problems(/* isReadStuck= */ false, now);
-    LeaseUsage usage = host.usage(/* isReadStuck= */ false);
-    return new StatusDocument(
-        VERSION,
-        now,
-        utcOffsetAt(now),
-        Headline.of(usage, problems, Optional.empty()),
-        IncidentRow.all(problems, Optional.empty()),
-        problems,
-        Optional.empty(),
-        host.report(),
-        DaemonState.of(host),
-        host.store().path(),
-        host.facts().flatMap(DaemonReport::here),
-        Optional.empty(),
-        List.of(),
-        0,
-        List.of(),
-        Optional.empty(),
-        Optional.empty(),
-        usage,
-        List.of(),
-        Set.of(),
-        Optional.empty(),
-        List.of(),
-        0,
-        Optional.empty());
-  }
-
-  static Duration utcOffsetAt(Instant now) {
-    return Duration.ofSeconds(ZoneId.systemDefault().getRules().getOffset(now).getTotalSeconds());
-  }
 
   /** Returns what is known of the lease store, in the form in which commands judge it. */
   public StoreReport store() {
