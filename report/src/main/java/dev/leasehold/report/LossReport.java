@@ -7,7 +7,6 @@ import dev.leasehold.lease.Member;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -54,12 +53,6 @@ public record LossReport(
         holders.stream().filter(one -> !one.process().equals(holder.process()));
     return new LossReport(
         lockspace, path, member, at, over, why, Stream.concat(others, Stream.of(holder)).toList());
-  }
-
-  /** Returns a copy with only the matching holders. */
-  public LossReport only(Predicate<Stopped> which) {
-    return new LossReport(
-        lockspace, path, member, at, over, why, holders.stream().filter(which).toList());
   }
 
   /** Whether this process was told to stop. */

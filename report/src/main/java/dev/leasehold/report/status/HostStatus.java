@@ -125,18 +125,19 @@ public final class HostStatus {
     return store.mayGuestsBeDown(host.losses(), now);
   }
 
-  /** Returns the guests that were stopped here, and that nobody has started since. */
-  private List<LossReport> missing(Predicate<String> isLeftOut) {
+  /**
+   * Returns the problems of the guests that were stopped here, and that nobody has started since.
+   */
+  private List<Problem> stoppedGuests() {
     // A host that has lost its leases cannot read other hosts' leases, so it awaits no full scan.
-    boolean isKnown = isComplete() || HostStanding.openLoss(host.losses()).isPresent();
-    return HostStanding.missing(
+    if (!isComplete() && HostStanding.openLoss(host.losses()).isEmpty()) {
+      return List.of();
+    }
+    return HostStanding.stopped(
         host.losses(),
         host.outcomes(),
         (guest, at) ->
-            !isKnown
-                || isLeftOut.test(guest)
-                || recorded.isDeleted(guest)
-                || store.hasAcquiredLease(guest, at),
+            recorded.hasHa(guest) || recorded.isDeleted(guest) || store.hasAcquiredLease(guest, at),
         now);
   }
 
@@ -169,7 +170,7 @@ public final class HostStatus {
       return List.of(ProblemKind.STORE_UNREADABLE.ofStore(path).because(cause));
     }
     List<Problem> found = new ArrayList<>(store.ofGoneHosts(this::isOwn, recorded, now));
-    found.addAll(HostStanding.stopped(missing(recorded::hasHa), host.outcomes(), now));
+    found.addAll(stoppedGuests());
     if (store.fault().isEmpty() && !scan.isComplete() && mayGuestsBeDown()) {
       found.add(ProblemKind.LEASES_UNREAD.ofStore(path));
     }

@@ -218,33 +218,42 @@ public record HostStanding(
   }
 
   /**
-   * Returns the guests that were stopped here and have not been started since. The result lists the
-   * recent losses, newest first, and each loss has only those guests.
+   * Returns the problems of the guests that were stopped here and have not been started since, for
+   * each recent loss that is over, newest first.
    *
    * @param isBack whether the guest of that name got leases after that time, on any host
    */
-  public static List<LossReport> missing(
+  public static List<Problem> stopped(
       List<LossReport> losses,
       StopOutcomes outcomes,
       BiPredicate<String, Instant> isBack,
       Instant now) {
-    List<LossReport> missing = new ArrayList<>();
+    List<Problem> problems = new ArrayList<>();
     Set<String> known = new HashSet<>();
     for (LossReport loss : losses.reversed()) {
-      boolean isOver = loss.over().isPresent();
-      LossReport left =
-          loss.only(
-              holder ->
-                  holder.label().guest()
-                      && known.add(holder.label().name())
-                      && !isBack.test(holder.label().name(), loss.at())
-                      // A guest that runs after the loss is over has leases again.
-                      && !(isOver && outcomes.of(holder) == StopOutcome.RUNS));
-      if (!left.holders().isEmpty() && isRecent(loss, now)) {
-        missing.add(left);
+      List<LossReport.Stopped> missing =
+          loss.holders().stream()
+              .filter(it -> it.label().guest() && known.add(it.label().name()))
+              .filter(it -> !isBack.test(it.label().name(), loss.at()))
+              // A guest that runs after the loss is over has leases again.
+              .filter(it -> outcomes.of(it) != StopOutcome.RUNS)
+              .toList();
+      if (loss.over().isPresent() && isRecent(loss, now)) {
+        outcomes
+            .of(missing)
+            .forEach((fate, guests) -> problems.add(stopped(fate, guests, loss.at(), now)));
       }
     }
-    return missing;
+    return problems;
+  }
+
+  private static Problem stopped(StopOutcome fate, HolderNames guests, Instant at, Instant now) {
+    boolean hasEnded = fate == StopOutcome.ENDED;
+    String cause =
+        "%s %s %s, when the leases of this host were lost"
+            .formatted(fate.describe(guests), hasEnded ? "at" : "since", ClockTime.of(at, now));
+    String remedy = hasEnded ? "start " + guests.pronoun() + " again" : endPaused("GUEST");
+    return ProblemKind.GUESTS_STOPPED.problem().because(cause).with(Field.REMEDY, remedy);
   }
 
   /** Whether any loss is recent enough to be reported. */
@@ -254,24 +263,6 @@ public record HostStanding(
 
   private static boolean isRecent(LossReport loss, Instant now) {
     return loss.at().plus(RECENT_PERIOD).isAfter(now);
-  }
-
-  /**
-   * Returns a problem for the stopped guests of each loss that is over.
-   *
-   * @param missing the result of {@link #missing}
-   */
-  public static List<Problem> stopped(
-      List<LossReport> missing, StopOutcomes outcomes, Instant now) {
-    List<Problem> problems = new ArrayList<>();
-    for (LossReport loss : missing) {
-      if (loss.over().isPresent()) {
-        outcomes
-            .of(loss.holders())
-            .forEach((fate, guests) -> problems.add(stopped(fate, guests, loss.at(), now)));
-      }
-    }
-    return problems;
   }
 
   /**
@@ -286,14 +277,5 @@ public record HostStanding(
             + " discard the paused guest's memory, as a power cut would, run on this host: %s."
             + " Then start the guest again, unless it runs elsewhere")
         .formatted(OldCopy.command(guest));
-  }
-
-  private static Problem stopped(StopOutcome fate, HolderNames guests, Instant at, Instant now) {
-    boolean hasEnded = fate == StopOutcome.ENDED;
-    String cause =
-        "%s %s %s, when the leases of this host were lost"
-            .formatted(fate.describe(guests), hasEnded ? "at" : "since", ClockTime.of(at, now));
-    String remedy = hasEnded ? "start " + guests.pronoun() + " again" : endPaused("GUEST");
-    return ProblemKind.GUESTS_STOPPED.problem().because(cause).with(Field.REMEDY, remedy);
   }
 }
