@@ -19,16 +19,14 @@ import dev.leasehold.report.verdict.RecordedGuests;
 import dev.leasehold.report.verdict.SeenHost;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
-import java.util.function.BinaryOperator;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -161,58 +159,47 @@ public record StoreReport(
             note -> note.holderName().equals(guest) && note.acquiredAt() >= since.getEpochSecond());
   }
 
-  /** Returns the host of a holder; empty if that host has left or rejoined, which ends the hold. */
-  private Optional<SeenHost> hostOf(HolderLine holder) {
-    return hosts.stream()
-        .filter(host -> host.hostId() == holder.hostId())
-        .findFirst()
-        .filter(host -> !host.hasEnded(holder.generation()));
-  }
-
   /**
    * Returns the problems of the unresponsive hosts that had guests.
    *
    * @param isOwn whether a record is the present or a former record of the local host
    */
   List<Problem> ofGoneHosts(Predicate<SeenHost> isOwn, RecordedGuests recorded, Instant now) {
-    if (hosts.stream().noneMatch(StoreReport::isRecentlyGone)) {
-      return List.of();
-    }
-    Map<Long, HolderNames> guests = guestsByHost();
-    List<Problem> problems = new ArrayList<>();
-    for (SeenHost host : hosts) {
-      HolderNames holders = guests.get(host.hostId());
-      if (holders != null && isRecentlyGone(host) && !isOwn.test(host)) {
-        host.gone(holders, hosts, recorded, now).ifPresent(problems::add);
-      }
-    }
-    return problems;
+    Map<UUID, HolderNote> newest = newestNotes();
+    return hosts.stream()
+        .filter(host -> isRecentlyGone(host) && !isOwn.test(host))
+        .flatMap(host -> host.gone(holdersDownWith(host, newest), hosts, recorded, now).stream())
+        .toList();
   }
 
-  /** Returns the guests that are down if their host is, by the id of that host. */
-  private Map<Long, HolderNames> guestsByHost() {
-    Map<UUID, HolderNote> newest = new HashMap<>();
-    BinaryOperator<HolderNote> later =
-        (one, other) -> one.acquiredAt() > other.acquiredAt() ? one : other;
-    leases.stream()
+  /** Returns the latest note of each guest, by the guest's UUID. */
+  private Map<UUID, HolderNote> newestNotes() {
+    return leases.stream()
         .flatMap(lease -> lease.guests().stream())
-        .forEach(note -> note.guestUuid().ifPresent(guest -> newest.merge(guest, note, later)));
-    Map<Long, HolderNames> guests = new HashMap<>();
+        .filter(note -> note.guestUuid().isPresent())
+        .collect(
+            Collectors.toMap(
+                note -> note.guestUuid().orElseThrow(),
+                note -> note,
+                (one, other) -> one.acquiredAt() > other.acquiredAt() ? one : other));
+  }
+
+  /** Returns the holders that are down if their host is. */
+  private HolderNames holdersDownWith(SeenHost host, Map<UUID, HolderNote> newest) {
+    HolderNames names = new HolderNames();
     for (LeaseLine lease : leases) {
       for (HolderLine holder : lease.holders()) {
-        Optional<HolderNote> last = holder.note().flatMap(HolderNote::guestUuid).map(newest::get);
-        boolean hasMoved = last.isPresent() && last.get().hostId() != holder.hostId();
-        if (hostOf(holder)
-            .filter(it -> it.isDownWith(holder.shared(), holder.label(), hasMoved))
-            .isPresent()) {
-          // A host that runs sanlock writes no holder note, so its holder's pid is unknown.
-          int pid = holder.note().map(HolderNote::pid).orElse(0L).intValue();
-          guests
-              .computeIfAbsent(holder.hostId(), _ -> new HolderNames())
-              .add(pid, holder.label(), lease.title());
+        if (holder.hostId() == host.hostId() && !host.hasEnded(holder.generation())) {
+          Optional<HolderNote> last = holder.note().flatMap(HolderNote::guestUuid).map(newest::get);
+          boolean hasMoved = last.isPresent() && last.get().hostId() != holder.hostId();
+          if (host.isDownWith(holder.shared(), holder.label(), hasMoved)) {
+            // A host that runs sanlock writes no holder note, so its holder's pid is unknown.
+            int pid = holder.note().map(HolderNote::pid).orElse(0L).intValue();
+            names.add(pid, holder.label(), lease.title());
+          }
         }
       }
     }
-    return guests;
+    return names;
   }
 }
