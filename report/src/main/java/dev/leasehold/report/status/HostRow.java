@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.report.json.Json;
@@ -22,7 +23,8 @@ import java.util.Optional;
  * @param run whether the record is that of a {@code leasehold run}
  * @param listed whether the record has a row in a list of hosts ({@link SeenHost#byHost})
  * @param note what that row says beside the state; may be empty
- * @param heartbeat what a command needs to judge the leases of the host
+ * @param seen the host from which this row was made. A command needs it to judge the leases of that
+ *     host
  */
 public record HostRow(
     long hostId,
@@ -42,10 +44,7 @@ public record HostRow(
     boolean listed,
     String note,
     Optional<String> fault,
-    Judged heartbeat) {
-
-  /** The parts of a {@link SeenHost} that are no documented members. */
-  public record Judged(Liveness liveness, HostAge age) {}
+    @JsonProperty("heartbeat") SeenHost seen) {
 
   /** Returns a row for each host id of a store. */
   static List<HostRow> of(StoreReport store, Instant now) {
@@ -79,7 +78,7 @@ public record HostRow(
               liveness != Liveness.LEFT && (byHost.containsKey(host) || store.isHere(host)),
               note(host, former, now),
               host.fault(),
-              new Judged(liveness, age)));
+              host));
     }
     return rows;
   }
@@ -95,18 +94,5 @@ public record HostRow(
     }
     former.forEach(record -> notes.add(record.asFormer(now)));
     return String.join("; ", notes);
-  }
-
-  /** Returns the host from which this row was made. */
-  public SeenHost seen() {
-    return new SeenHost(
-        hostId,
-        rawName,
-        generation.longValue(),
-        timestamp.longValue(),
-        ioTimeout,
-        heartbeat.liveness(),
-        heartbeat.age(),
-        fault);
   }
 }

@@ -34,7 +34,7 @@ public final class StatusSocket {
    * Changes whenever the records of the {@link StatusDocument} do. A daemon of another format
    * answers nothing, and the command then says that it needs a restart.
    */
-  private static final String FORMAT = "9";
+  private static final String FORMAT = "10";
 
   /** The line with which scripts and commands ask for the {@link Report}. */
   public static final String REPORT = "report\n";
