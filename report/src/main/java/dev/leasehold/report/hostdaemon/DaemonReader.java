@@ -44,18 +44,12 @@ public final class DaemonReader {
   private static final Duration TOTAL_TIMEOUT = Duration.ofSeconds(20);
 
   private final Path socket;
-  private final Duration limit;
   private final SanlockClient client;
 
-  /**
-   * Creates a reader for the daemon at a socket.
-   *
-   * @param limit the timeout of each request; a healthy daemon answers at once
-   */
-  public DaemonReader(Path socket, Duration limit) {
+  /** Creates a reader for the daemon at a socket. */
+  public DaemonReader(Path socket) {
     this.socket = socket;
-    this.limit = limit;
-    this.client = SanlockClient.at(socket).with(ClientTimeouts.all(limit));
+    this.client = SanlockClient.at(socket).with(ClientTimeouts.all(LIMIT));
   }
 
   /**
@@ -84,7 +78,7 @@ public final class DaemonReader {
 
   private static DaemonAnswer asked(Path socket, LeaseDirectory directory) {
     try {
-      return new DaemonAnswer.Answered(socket, new DaemonReader(socket, LIMIT).read(directory));
+      return new DaemonAnswer.Answered(socket, new DaemonReader(socket).read(directory));
     } catch (ConnectException | NoSuchFileException e) {
       return new DaemonAnswer.Absent(socket); // the socket of a daemon that has exited
     } catch (SocketTimeoutException e) {
@@ -101,7 +95,7 @@ public final class DaemonReader {
 
   /** Reads the state of the daemon, and of its lockspace in this directory. */
   public DaemonReport read(LeaseDirectory directory) throws IOException, SanlockException {
-    DaemonSocket.requireDaemon(socket, limit);
+    DaemonSocket.requireDaemon(socket, LIMIT);
     List<WireState> status = client.status(0);
     long bootNanos = HostPorts.clock().bootNanos();
     StatusReplyParser parser = new StatusReplyParser(status);
@@ -126,7 +120,7 @@ public final class DaemonReader {
    */
   public Optional<DaemonSpace> space(LeaseDirectory directory)
       throws IOException, SanlockException {
-    DaemonSocket.requireDaemon(socket, limit);
+    DaemonSocket.requireDaemon(socket, LIMIT);
     StatusReplyParser parser = withoutResources();
     return of(directory, parser).map(parser::space);
   }

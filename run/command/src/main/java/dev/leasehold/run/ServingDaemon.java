@@ -129,7 +129,7 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
    * Waits while the daemon is joining the directory. Returns whether it was, and finished in time.
    */
   private static boolean joins(RunOptions options, DaemonAnswer answer, Terminal terminal) {
-    DaemonReader reader = new DaemonReader(answer.socket(), LIMIT);
+    DaemonReader reader = new DaemonReader(answer.socket());
     Optional<DaemonSpace> joining = joining(reader, options.directory());
     if (joining.isEmpty()) {
       return false;
@@ -211,7 +211,7 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
 
   /** A reader for further queries to the daemon. */
   DaemonReader reader() {
-    return new DaemonReader(socket, LIMIT);
+    return new DaemonReader(socket);
   }
 
   /** One line that tells the user at the start who holds the leases and if there is a watchdog. */
