@@ -46,9 +46,7 @@ public record DaemonWatchdog(
           + " at the latest, and nothing can stop that: move its guests to another host";
     }
     if (isEffective()) {
-      return armed.isPresent()
-          ? "armed and protects: a reset at most " + fireTimeout + " s after leases are lost"
-          : "armed by sanlock (wdmd): a reset at most " + fireTimeout + " s after a loss";
+      return "armed and protects: a reset at most " + fireTimeout + " s after leases are lost";
     }
     long number = armed.orElse(0L);
     if (!protects) {

@@ -114,7 +114,6 @@ class StatusReplyParserTest {
     assertThat(armed.isEffective()).isTrue();
     assertThat(armed.armed()).isEmpty();
     assertThat(armed.fireTimeout()).isEqualTo(60);
-    assertThat(armed.description()).contains("by sanlock (wdmd)");
     assertThat(parser(Map.of("use_watchdog", "0")).watchdog().isEffective()).isFalse();
   }
 }
