@@ -50,7 +50,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
 
 /**
  * Turns what the controllers know into the daemon's report: the states of all guests of the
@@ -128,14 +127,19 @@ public final class ClusterOverview {
             new HostList(offer.host(), /* isOwn= */ false, liveness, offer.bulletin().guests()));
       }
     }
-    outlook.stream()
-        .flatMap(it -> it.problems().stream())
-        .filter(it -> it.kind() == ProblemKind.HOST_WITHOUT_HA)
-        .forEach(it -> lists.remove(it.get(Field.HOST)));
+    hostsWithoutRecords().forEach(lists::remove);
     String name = ports.settings().name();
     PublishedGuests own = new PublishedGuests(ownUnrecorded(records), 0);
     lists.put(name, new HostList(name, /* isOwn= */ true, Optional.of(Liveness.ALIVE), own));
     return List.copyOf(lists.values());
+  }
+
+  private List<String> hostsWithoutRecords() {
+    return outlook.stream()
+        .flatMap(it -> it.problems().stream())
+        .filter(it -> it.kind() == ProblemKind.HOST_WITHOUT_HA)
+        .map(it -> it.get(Field.HOST))
+        .toList();
   }
 
   // ---- other hosts ----
@@ -145,10 +149,9 @@ public final class ClusterOverview {
     Optional<ClusterSnapshot> fresh =
         scheduler.lastSnapshot().filter(it -> it.readAt() != reportedAt && !it.keys().isEmpty());
     // Storage that refuses this host's renewal may refuse those of the others, too.
+    Optional<LockspaceView> own = manager.lockspaces().find(DaemonContext.STORE);
     if (fresh.isEmpty()
-        || lockspace()
-            .filter(it -> it.survivesOutage() || it.lastResult().isPresent())
-            .isPresent()) {
+        || own.filter(it -> it.survivesOutage() || it.lastResult().isPresent()).isPresent()) {
       return;
     }
     reportedAt = fresh.get().readAt();
@@ -158,10 +161,6 @@ public final class ClusterOverview {
         .filter(host -> !alarms.isUnresponsive(DaemonContext.STORE, host))
         .limit(HostAlarms.MAX_LISTED)
         .forEach(host -> alarms.foundUnresponsive(DaemonContext.STORE, host));
-  }
-
-  private Optional<LockspaceView> lockspace() {
-    return manager.lockspaces().find(DaemonContext.STORE);
   }
 
   /** Returns the other hosts with their alarms; empty while this host cannot read their offers. */
@@ -198,9 +197,11 @@ public final class ClusterOverview {
 
   /** Whether a problem of the cluster may last although the report lacks it. */
   public boolean mayPersist(Problem problem, Report report) {
+    boolean isOffline =
+        report.offline().stream().anyMatch(it -> it.name().equals(problem.subject()));
     // These problems are found without records, and so also while failover does not work.
     if (problem.kind() == ProblemKind.HOST_SILENT || problem.kind() == ProblemKind.FENCE_FAILED) {
-      return report.offline().stream().anyMatch(it -> it.name().equals(problem.subject()));
+      return isOffline;
     }
     if (!problem.kind().isOfCluster()) {
       return false;
@@ -214,8 +215,7 @@ public final class ClusterOverview {
                   .anyMatch(
                       it -> it.name().equals(problem.subject()) && mayBeDown(it, cluster.get()));
           // A host that is offline has not been repaired.
-          case HOST_OFFLINE, HOST_UNFIT, HOST_UNPROTECTED, NO_CARRIER ->
-              report.offline().stream().anyMatch(it -> it.name().equals(problem.subject()));
+          case HOST_OFFLINE, HOST_UNFIT, HOST_UNPROTECTED, NO_CARRIER -> isOffline;
           default -> false;
         };
   }
@@ -507,12 +507,7 @@ public final class ClusterOverview {
                 .thenComparing(Offer::at))
         .forEach(it -> offers.put(it.host(), it));
     // A host that has lost its key is back without a new offer.
-    Set<String> present =
-        outlook.stream()
-            .flatMap(it -> it.problems().stream())
-            .filter(it -> it.kind() == ProblemKind.HOST_WITHOUT_HA)
-            .map(Problem::subject)
-            .collect(Collectors.toCollection(HashSet::new));
+    Set<String> present = new HashSet<>(hostsWithoutRecords());
     present.add(ports.settings().name());
     Set<String> absent = new HashSet<>();
     for (Offer host : offers.values()) {
@@ -629,14 +624,10 @@ public final class ClusterOverview {
     for (Offer offer : offers) {
       Optional<FailoverObstacle> obstacle =
           offer.machine().equals(ownMachine) ? ownObstacle : offer.obstacle();
-      obstacle.ifPresent(it -> problems.add(unfit(offer.host(), it)));
+      Problem unfit = ProblemKind.HOST_UNFIT.ofHost(offer.host());
+      obstacle.ifPresent(it -> problems.add(unfit.because(it.message())));
     }
     return problems;
-  }
-
-  /** Returns the warning that a host can start no guest. */
-  static Problem unfit(String host, FailoverObstacle obstacle) {
-    return ProblemKind.HOST_UNFIT.ofHost(host).because(obstacle.message());
   }
 
   /** Returns the problem of a guest that should run, and is down. */

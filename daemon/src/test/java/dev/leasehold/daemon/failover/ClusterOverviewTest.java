@@ -4,6 +4,7 @@ package dev.leasehold.daemon.failover;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.ha.record.Bulletin;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestStore.Offer;
@@ -26,7 +27,7 @@ class ClusterOverviewTest {
 
     assertThat(ClusterOverview.unfitHosts(offers, "machine1", Optional.of(OUTDATED))).hasSize(2);
     assertThat(ClusterOverview.unfitHosts(offers, "machine1", Optional.empty()))
-        .containsExactly(ClusterOverview.unfit("kvm2", OUTDATED));
+        .containsExactly(ProblemKind.HOST_UNFIT.ofHost("kvm2").because(OUTDATED.message()));
   }
 
   @Test
