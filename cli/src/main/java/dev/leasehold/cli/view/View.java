@@ -67,13 +67,12 @@ public final class View {
     this.directory = reported.directory();
     this.report = reported.report();
     this.hasStore = reported.hasStore();
-    // The lease of a "leasehold run" names no disk at first, so the run's record supplies it.
-    StoreReport read = reported.store();
-    this.store = read.with(read.leases().stream().map(runs::withDisk).toList());
+    this.store = reported.store();
     this.observed = store;
     this.runs = runs;
     store.hosts().forEach(host -> hostsById.put(host.hostId(), host));
-    leases.addAll(store.leases());
+    // The lease of a "leasehold run" names no disk at first, so the run's record supplies it.
+    store.leases().forEach(lease -> leases.add(runs.withDisk(lease)));
   }
 
   /** Gets a report on a directory. A directory that cannot be read has a {@link #fault}. */

@@ -31,8 +31,10 @@ import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -216,24 +218,25 @@ public final class HostStatus {
   Optional<StatusDocument> answer(
       Detail detail, Optional<List<LeaseLine>> found, Optional<GuestSource> guests) {
     boolean listsAll = store.fault().isEmpty() && listsAllLeases(detail);
-    StoreReport shown = store.withOnly(listsAll ? store.leases() : host.held(scan.leases()));
-    if (detail == Detail.QUERY && shown.fault().isEmpty()) {
+    Map<String, LeaseLine> shown = new TreeMap<>();
+    (listsAll ? store.leases() : host.held(scan.leases())).forEach(it -> shown.put(it.name(), it));
+    if (detail == Detail.QUERY && store.fault().isEmpty()) {
       if (found.isEmpty()) {
         return Optional.empty();
       }
-      shown = shown.with(found.get());
+      found.get().forEach(it -> shown.put(it.name(), it));
     }
-    return Optional.of(document(detail, shown, guests, Optional.empty()));
+    return Optional.of(document(detail, List.copyOf(shown.values()), guests, Optional.empty()));
   }
 
   /** Returns the answer to the page, which has no leases. */
   public StatusDocument forPage(Optional<GuestSource> guests, StatusDocument.PagePart page) {
-    return document(Detail.HOSTS, store.withOnly(List.of()), guests, Optional.of(page));
+    return document(Detail.HOSTS, List.of(), guests, Optional.of(page));
   }
 
   private StatusDocument document(
       Detail detail,
-      StoreReport shown,
+      List<LeaseLine> leases,
       Optional<GuestSource> guests,
       Optional<StatusDocument.PagePart> page) {
     List<Problem> problems = problems();
@@ -247,17 +250,17 @@ public final class HostStatus {
         Headline.of(usage, problems, cluster().filter(_ -> store.fault().isEmpty())),
         IncidentRow.all(problems, host.report()),
         problems,
-        shown.staleness(guestsReadAt.or(shown::readAt), now),
+        store.staleness(guestsReadAt.or(store::readAt), now),
         listed,
         StatusDocument.DaemonState.of(host),
-        shown.address().path(),
-        shown.here(),
-        shown.lockspace(),
-        HostRow.of(shown, now),
-        shown.leaseCount(),
-        LeaseRow.of(shown.leases(), shown.hosts()),
-        shown.fault(),
-        shown.readAt(),
+        store.address().path(),
+        store.here(),
+        store.lockspace(),
+        HostRow.of(store, now),
+        store.leaseCount(),
+        LeaseRow.of(leases, store.hosts()),
+        store.fault(),
+        store.readAt(),
         usage,
         host.losses().stream()
             .flatMap(loss -> loss.holders().stream().map(it -> lossOf(loss, it)))

@@ -23,11 +23,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * What is known of one lease store.
@@ -119,19 +117,6 @@ public record StoreReport(
   private static String age(Instant readAt, Instant now) {
     long seconds = Math.max(0, Duration.between(readAt, now).toSeconds());
     return "last read at %s, %d s ago".formatted(ClockTime.of(readAt, now), seconds);
-  }
-
-  /** Returns this report with further leases, which replace those of the same names. */
-  public StoreReport with(List<LeaseLine> found) {
-    Map<String, LeaseLine> all = new TreeMap<>();
-    Stream.concat(leases.stream(), found.stream()).forEach(line -> all.put(line.name(), line));
-    return withOnly(List.copyOf(all.values()));
-  }
-
-  /** Returns this report with these leases in place of its own. */
-  StoreReport withOnly(List<LeaseLine> otherLeases) {
-    return new StoreReport(
-        address, here, lockspace, hosts, own, retired, readAt, leaseCount, otherLeases, fault);
   }
 
   /** Returns the hosts that are not retired. */
