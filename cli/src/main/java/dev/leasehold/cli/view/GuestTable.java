@@ -6,7 +6,6 @@ import dev.leasehold.report.GuestText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -37,19 +36,14 @@ public final class GuestTable {
 
   /** Names the guests that are away from each home; an empty string if all are at home. */
   private static String away(List<Guest> guests) {
-    Map<String, List<String>> byHome = new TreeMap<>();
-    for (Guest guest : guests) {
-      if (guest.isAway()) {
-        byHome
-            .computeIfAbsent(guest.home().orElseThrow(), _ -> new ArrayList<>())
-            .add(guest.name());
-      }
-    }
+    Map<String, String> byHome = new TreeMap<>();
+    guests.stream()
+        .filter(Guest::isAway)
+        .forEach(it -> byHome.merge(it.home().orElseThrow(), it.name(), (a, b) -> a + ", " + b));
     StringBuilder text = new StringBuilder();
     byHome.forEach(
         (home, names) ->
-            text.append(Printable.line("away from " + home + ": " + String.join(", ", names)))
-                .append('\n'));
+            text.append(Printable.line("away from " + home + ": " + names)).append('\n'));
     return byHome.isEmpty() ? "" : text + "to send guests home: leasehold home\n";
   }
 

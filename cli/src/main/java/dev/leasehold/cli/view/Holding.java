@@ -72,19 +72,14 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
     return Optional.of(now.minusSeconds(seen.age().age() + seen.timestamp() - holder.acquired()));
   }
 
-  /** The holder's label from its note. */
-  Optional<HolderLabel> label() {
-    return holder.label();
-  }
-
   /** The holder's label as text: a command line or {@code guest NAME}. */
   Optional<String> who() {
-    return label().map(HolderLabel::describe);
+    return holder.label().map(HolderLabel::describe);
   }
 
   /** Whether the holder is the guest with this name. */
   boolean isGuest(String name) {
-    return label().filter(label -> label.guest() && label.name().equals(name)).isPresent();
+    return holder.label().filter(label -> label.guest() && label.name().equals(name)).isPresent();
   }
 
   /** The holder's pid, if its note has one. */
@@ -175,7 +170,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
    */
   WhyAnswer blockingVerdict(String disk, String start, View view) {
     if (!isUnresponsive()) {
-      boolean isGuest = label().filter(HolderLabel::guest).isPresent();
+      boolean isGuest = holder.label().filter(HolderLabel::guest).isPresent();
       return WhyAnswer.critical(
           use(disk, view), isGuest ? "shut that guest down first" : "stop that process first");
     }

@@ -83,10 +83,11 @@ public final class StatusText {
     List<LeaseLine> leases = view.leases(false);
     for (LeaseLine lease : leases) {
       for (Holding holding : view.holders(lease)) {
-        if (holding.label().filter(it -> it.guest() && recorded.contains(it.name())).isEmpty()) {
+        HolderLine holder = holding.holder();
+        if (holder.label().filter(it -> it.guest() && recorded.contains(it.name())).isEmpty()) {
           table.row(
-              holding.holder().isLocal() ? "here" : holding.hostName().orElse("-"),
-              lease.title() + (holding.holder().shared() ? " (shared)" : ""),
+              holder.isLocal() ? "here" : holding.hostName().orElse("-"),
+              lease.title() + (holder.shared() ? " (shared)" : ""),
               holding.who().or(() -> program(holding, view)).orElse("-"));
         }
       }

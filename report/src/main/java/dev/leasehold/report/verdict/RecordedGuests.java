@@ -17,14 +17,10 @@ import java.util.stream.Stream;
  */
 public record RecordedGuests(Optional<Report> report) {
 
-  private Stream<Guest> guests() {
+  private Stream<Guest> named(String name) {
     return report.stream()
         .flatMap(it -> it.guests().stream())
-        .filter(guest -> guest.uuid().isPresent());
-  }
-
-  private Stream<Guest> named(String name) {
-    return guests().filter(guest -> guest.name().equals(name));
+        .filter(guest -> guest.uuid().isPresent() && guest.name().equals(name));
   }
 
   /** Whether the cluster has the state of the guest with this name. */
