@@ -12,13 +12,11 @@ import dev.leasehold.engine.TakeOver;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.resource.LeaseRequest;
-import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.lease.LostOwner;
 import dev.leasehold.libvirt.leases.LossProgram;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.StoreText;
-import java.time.Instant;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -131,21 +129,6 @@ public final class Facts {
               holder.killPath().map(LossProgram::describe).orElse("is told to end by a program");
         };
     return who + " " + what + ", because its leases are lost";
-  }
-
-  /**
-   * Describes a stopped holder whose writes may still reach the storage.
-   *
-   * @param reset when the watchdog resets this host; empty without a watchdog
-   */
-  public static Problem problem(LateWriter writer, Optional<Instant> reset) {
-    Problem problem =
-        ProblemKind.LATE_WRITES
-            .problem()
-            .with(Field.HOLDER, writer.who())
-            .with(Field.PID, writer.pid())
-            .with(Field.STORAGE, writer.where());
-    return reset.map(at -> problem.with(Field.UNTIL, at)).orElse(problem);
   }
 
   static Map<String, Object> host(long hostId, long generation, String name) {

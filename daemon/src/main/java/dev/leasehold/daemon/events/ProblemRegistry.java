@@ -74,7 +74,14 @@ public final class ProblemRegistry implements LeaseListener {
 
   @Override
   public void writesMayLand(Name lockspace, LateWriter writer, Optional<Duration> untilReset) {
-    afterLoss(lockspace, Facts.problem(writer, untilReset.map(events::timeAfter)));
+    Problem late =
+        ProblemKind.LATE_WRITES
+            .problem()
+            .with(Field.HOLDER, writer.who())
+            .with(Field.PID, writer.pid())
+            .with(Field.STORAGE, writer.where());
+    afterLoss(
+        lockspace, untilReset.map(it -> late.with(Field.UNTIL, events.timeAfter(it))).orElse(late));
   }
 
   /** Reports a problem that follows from lost leases, until their lockspace is gone. */
