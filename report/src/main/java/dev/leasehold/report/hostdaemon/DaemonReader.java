@@ -134,6 +134,19 @@ public final class DaemonReader {
     return of(directory, withoutResources()).flatMap(StatusReplyParser::geometry);
   }
 
+  /**
+   * Returns the highest host id that the daemon has seen in the lease store; 0 if it has seen none.
+   */
+  public int highestHostId() throws IOException {
+    try {
+      return client.hostStatus(Name.of(LeaseDirectory.LOCKSPACE)).keySet().stream()
+          .max(Integer::compare)
+          .orElse(0);
+    } catch (SanlockException e) {
+      return 0; // The daemon has yet to read the lockspace, or has left it.
+    }
+  }
+
   /** Reads the status without the resources, of which there may be many. */
   private StatusReplyParser withoutResources() throws IOException, SanlockException {
     return new StatusReplyParser(client.status(WireState.LOCKSPACE));

@@ -136,9 +136,8 @@ final class DaemonHolder {
     }
   }
 
-  private int highestHostId() {
-    long seen = daemon.report().hosts().keySet().stream().mapToLong(id -> id).max().orElse(0);
-    return Math.toIntExact(Math.max(seen, daemon.space().hostId()));
+  private int highestHostId() throws IOException {
+    return Math.toIntExact(Math.max(daemon.reader().highestHostId(), daemon.space().hostId()));
   }
 
   /** Explains a refusal, which may have to read the lease file to find the holder. */

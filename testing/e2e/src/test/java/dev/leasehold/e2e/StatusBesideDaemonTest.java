@@ -4,9 +4,12 @@ package dev.leasehold.e2e;
 import static dev.leasehold.e2e.Cli.CLOCK;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.testkit.JsonReader;
 import dev.leasehold.testkit.Slow;
 import java.io.IOException;
+import java.lang.foreign.MemorySegment;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -65,6 +68,39 @@ class StatusBesideDaemonTest {
         .filter(host -> host.get("host_id").equals(id))
         .findFirst()
         .orElse(Map.of());
+  }
+
+  @Test
+  void aRunBesideTheDaemonMakesItsLeaseForAllHostsThatTheDaemonHasSeen() throws Exception {
+    try (Sandbox box = Sandbox.create()) {
+      box.run("--lease", "first", "--", "true").expect(0);
+      box.daemon(List.of(), 5, 2, "-w", "0");
+      box.otherMachine("two")
+          .run(
+              "--host-id",
+              "200",
+              "--lease",
+              "first",
+              "--",
+              "sh",
+              "-c",
+              "echo started; exec sleep 300")
+          .awaitOut("started");
+      until(
+          box,
+          all -> "alive".equals(host(all, 200).get("state")),
+          "status",
+          "--no-wait",
+          "--json",
+          "--lease-dir",
+          box.leases().toString());
+
+      Path disk = box.disk("a.img");
+      box.run("--disk", disk.toString(), "--", "true").expect(0);
+      byte[] lease = Files.readAllBytes(box.leases().resolve(LeaseName.ofPath(disk.toString())));
+      assertThat(LeaderRecord.decode(MemorySegment.ofArray(lease), 0).numHosts())
+          .isGreaterThanOrEqualTo(200);
+    }
   }
 
   /** Nothing is watched, so what is known is what the daemon has seen. */
