@@ -433,7 +433,12 @@ public record GuestMachine(GuestView view) {
 
   /** The guest's host has stopped renewing its lease, and still holds it. */
   private Decision onUnresponsiveHost(GuestRecord record, GuestReason reason) {
+    if (record.wish().orElse(null) instanceof Wish.Migrate move) {
+      // The destination cannot record its run while the source still has its share of the leases.
+      return Decision.of(UNKNOWN, GuestReason.HOST_UNRESPONSIVE_IN_MIGRATION, move.host());
+    }
     boolean isToRun = record.wantsFailover() || record.destination().isPresent();
+
     if (isToRun && !record.run().watchdog()) {
       return waitingForFencing(record);
     }

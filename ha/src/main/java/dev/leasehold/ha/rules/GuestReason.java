@@ -48,6 +48,8 @@ public enum GuestReason {
 
   HOST_UNRESPONSIVE("its host is unresponsive"),
   HOST_WAS_RESET("its host was reset, and its former leases have yet to expire"),
+  HOST_UNRESPONSIVE_IN_MIGRATION(
+      "its host has become unresponsive during its migration to host %s, where it may run"),
   HOST_UNRESPONSIVE_WITH_OBSTACLE("its host is unresponsive; %s"),
   /** The details say why the guest had no HA then, and what to do. */
   CRASHED_WITHOUT_HA("its QEMU has crashed%s; %s"),

@@ -91,6 +91,7 @@ class DrainFaultsTest {
   @MethodSource("steps")
   void bothGuestsRunElsewhereAfterTheSourceHasDied(boolean isCold, String step) {
     assertThat(play(isCold, step, "kvm1: power off", 190, ""))
+        .doesNotContain("guest a: migrating -> failing over")
         .containsOnlyOnce("QEMU runs a")
         .containsOnlyOnce("QEMU runs b");
   }

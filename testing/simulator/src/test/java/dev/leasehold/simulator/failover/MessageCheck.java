@@ -59,6 +59,9 @@ final class MessageCheck {
   private final List<Qemu> processes = new ArrayList<>();
   private final List<Run> runs = new ArrayList<>();
 
+  /** When each run was first seen in its guest's record. */
+  private final Map<Run, Long> recordedAt = new HashMap<>();
+
   /** When each host was told that a renewal had succeeded. */
   private final Map<FailoverHost, NavigableSet<Long>> renewals = new HashMap<>();
 
@@ -81,9 +84,18 @@ final class MessageCheck {
   }
 
   /**
-   * Reads the delta leases from the disk, past all faults. Each poll of a daemon calls this first.
+   * Reads the delta leases and the records, past all faults. Each poll of a daemon calls this
+   * first.
    */
-  void readHeartbeats() {
+  void readStorage() {
+    for (Run run : runs) {
+      if (!recordedAt.containsKey(run)
+          && run.qemu().runs()
+          && run.qemu().guest().stored().filter(run.qemu()::isOf).isPresent()) {
+        recordedAt.put(run, now());
+      }
+    }
+
     for (FailoverHost host : world.hosts()) {
       byte[] sector =
           world.disk().find(world.store().lockspacePath()).orElseThrow().sector(host.hostId() - 1);
@@ -162,11 +174,10 @@ final class MessageCheck {
         .findAny();
   }
 
-  /**
-   * Only its record tells the hosts of a run, and the destination of a migration writes that late.
+  /*   * Whether all hosts have had the time to read of a run. Only its record tells them of it.
    */
-  private static boolean isRecorded(Run run) {
-    return run.qemu().guest().stored().filter(run.qemu()::isOf).isPresent();
+  private boolean isRecorded(Run run) {
+    return recordedAt.getOrDefault(run, Long.MAX_VALUE) < lately();
   }
 
   private FailoverHost host(String name) {
@@ -190,7 +201,7 @@ final class MessageCheck {
       check(speaker, absent);
     } else if (incident instanceof Incident.GuestDown down) {
       require(
-          steadyRun(down.guest(), lately()).filter(MessageCheck::isRecorded).isEmpty(),
+          steadyRun(down.guest(), lately()).filter(this::isRecorded).isEmpty(),
           "false-down",
           speaker,
           down.summary());

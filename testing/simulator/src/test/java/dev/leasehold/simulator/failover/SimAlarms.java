@@ -93,8 +93,10 @@ final class SimAlarms {
     if (world.scheduler().now() < dueAt) {
       return;
     }
-    dueAt = world.scheduler().now() + INTERVAL;
-    world.messages().readHeartbeats();
+    // The first round after a join counts, in which the daemon has read nothing yet.
+    dueAt = world.scheduler().now() + (daemon.watch().member().isEmpty() ? 0 : INTERVAL);
+
+    world.messages().readStorage();
     Report.Builder builder = new Report.Builder(host.toString());
     world
         .hosts()
