@@ -173,7 +173,7 @@ final class Mutants {
                 "it.liveness() == Liveness.ALIVE",
                 "it.liveness().isLive()")
             .patch("daemon", "events.Messenger", "if (published.open().contains(id) ||", "if (")
-            .inScenario("messages/the-whole-site-is-reset-while-a-host-is-dead.txt")
+            .inScenario("messages/a-reboot-while-another-host-is-dead.txt")
             .causing("false-end"),
         Mutant.of("messages: a live host is called absent")
             .patch(
