@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
+import dev.leasehold.ha.record.PlacementRules;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.ExitCode;
@@ -116,7 +117,7 @@ record StolenKey(Map<String, Policy> kept, String consequences) {
     List<String> endedLines = new ArrayList<>();
     policies.forEach(
         (id, policy) -> {
-          String name = names.getOrDefault(id, id);
+          String name = PlacementRules.hostOf(id).map("host "::concat).orElse(names.getOrDefault(id, id));
           Optional<Policy> restrictions = policy.restrictionsAt(now);
           if (restrictions.isPresent()) {
             kept.put(id, restrictions.get());
@@ -147,9 +148,8 @@ record StolenKey(Map<String, Policy> kept, String consequences) {
     if (policy.drained()) {
       parts.add("drained");
     }
-    if (!policy.apart().isEmpty()) {
-      parts.add("kept apart in group " + policy.apart());
-    }
+        parts.addAll(policy.rules().phrases());
+
     return String.join(", ", parts);
   }
 

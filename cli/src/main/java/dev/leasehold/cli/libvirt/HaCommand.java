@@ -148,7 +148,7 @@ public final class HaCommand extends Subcommand implements Audited {
     }
     if (group.isPresent()) {
       boolean ends = group.get().equals(NO_GROUP);
-      store.change(guest, policy -> policy.withAntiAffinityGroup(ends ? "" : group.get()));
+      store.change(guest, policy -> policy.withRules(it -> it.withApart(ends ? "" : group.get())));
       terminal.print(
           ends
               ? "Guest %s may share a host with any other guest.\n".formatted(name)
@@ -227,11 +227,11 @@ public final class HaCommand extends Subcommand implements Audited {
     Table table = new Table("GUEST", "HA", "KEPT APART IN GROUP");
     for (GuestRecord guest : GuestsCommand.byName(store.records())) {
       Policy policy = policies.getOrDefault(guest.uuid().toString(), Policy.DEFAULT);
-      if (policy.ha().isPresent() || !policy.apart().isEmpty()) {
+      if (policy.ha().isPresent() || !policy.rules().apart().isEmpty()) {
         table.row(
             guest.guest().name(),
             policy.ha().map(isOn -> isOn ? "on" : "off").orElse("default"),
-            policy.apart().isEmpty() ? "-" : policy.apart());
+            policy.rules().apart().isEmpty() ? "-" : policy.rules().apart());
       }
     }
     table.text().ifPresent(text -> terminal.printWrapped("\n" + text));

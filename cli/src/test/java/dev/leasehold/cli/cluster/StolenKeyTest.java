@@ -27,7 +27,7 @@ class StolenKeyTest {
   private static final GuestRecord WEB = SampleGuests.running("web");
   private static final GuestRecord DB = SampleGuests.running("db");
   private static final Policy HA_OFF =
-      Policy.DEFAULT.withHa(Optional.of(false)).withAntiAffinityGroup("dns");
+      Policy.DEFAULT.withHa(Optional.of(false)).withRules(rules -> rules.withApart("dns"));
   private static final Policy MAINTENANCE =
       Policy.DEFAULT.withDrained(true).withPause(NOW.plusSeconds(60));
 
@@ -64,7 +64,7 @@ class StolenKeyTest {
   void onlyWhatCannotStartAGuestIsKept() throws IOException {
     assertThat(replaceKey())
         .contains("recorded UEFI variables and TPM state", "only on the host where it ran last")
-        .contains("  guest web: HA off, kept apart in group dns\n", "  m1: failover paused until")
+        .contains("  guest web: HA off, apart in group dns\n", "  m1: failover paused until")
         .endsWith("\"leasehold ha GUEST on\":\n  guest db\n");
 
     assertThat(kvm2.records()).isEmpty();

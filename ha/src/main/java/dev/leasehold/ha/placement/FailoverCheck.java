@@ -110,7 +110,7 @@ public final class FailoverCheck {
                     + " needs the CD, put its image on the shared storage"));
       }
       if (choice.isBesideMate()) {
-        String group = facts.policyOf(choice.guest()).apart();
+        String group = facts.policyOf(choice.guest()).rules().apart();
         findings.add(
             ok(failsOver + ", although that host has another guest of the group " + group));
       }
@@ -131,7 +131,7 @@ public final class FailoverCheck {
   private List<CheckResult> groupsTogether() {
     Map<String, List<String>> guests = new TreeMap<>();
     for (GuestRecord guest : facts.running()) {
-      String group = facts.policyOf(guest).apart();
+      String group = facts.policyOf(guest).rules().apart();
       if (!group.isEmpty()) {
         String where = "of the group %s share the host %s".formatted(group, guest.run().host());
         guests.computeIfAbsent(where, _ -> new ArrayList<>()).add(guest.guest().name());

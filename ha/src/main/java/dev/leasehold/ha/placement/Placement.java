@@ -111,7 +111,7 @@ public final class Placement {
   }
 
   private void countMate(Map<Group, Integer> counts, GuestRecord guest, String machine) {
-    String group = facts.policyOf(guest).apart();
+    String group = facts.policyOf(guest).rules().apart();
     if (!group.isEmpty()) {
       counts.merge(new Group(group, machine), 1, Integer::sum);
     }
@@ -230,7 +230,7 @@ public final class Placement {
     /** Chooses a target that has at least so many MiB left, whatever the guest declares. */
     public Choice choose(GuestRecord guest, long memory, Predicate<Offer> isAllowed) {
       Optional<HugePages> pages = hugePagesOf(guest);
-      String group = facts.policyOf(guest).apart();
+      String group = facts.policyOf(guest).rules().apart();
       List<TargetHost> others = othersFor(guest);
       Comparator<TargetHost> order = bestFirst(guest);
       TargetHost best = null;
@@ -338,7 +338,7 @@ public final class Placement {
     }
 
     private Comparator<TargetHost> byDrawbacks(GuestRecord guest) {
-      String group = facts.policyOf(guest).apart();
+      String group = facts.policyOf(guest).rules().apart();
       return Comparator.comparing(
           host ->
               new Drawbacks(

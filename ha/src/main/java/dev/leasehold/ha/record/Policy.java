@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.record;
 
+import java.util.function.UnaryOperator;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
@@ -16,18 +17,18 @@ import java.util.UUID;
  * @param pausedUntil no failover happens before this time
  * @param ha whether a guest has high availability; empty if the cluster's default applies
  * @param drained whether a host takes no guests, because it was drained for maintenance
- * @param apart the group of guests with which a guest should not share a host; empty for none
+ * @param rules where a guest may run, or which guests a host takes
  * @param home the home that was last named for a guest; {@link Home#nameOf} says whether it counts
  */
 public record Policy(
     Instant pausedUntil,
     Optional<Boolean> ha,
     boolean drained,
-    String apart,
+    PlacementRules rules,
     Optional<Home.Assignment> home) {
   /** The policy of a guest or a host about which nothing was decided. */
   public static final Policy DEFAULT =
-      new Policy(Instant.EPOCH, Optional.empty(), false, "", Optional.empty());
+      new Policy(Instant.EPOCH, Optional.empty(), false, PlacementRules.NONE, Optional.empty());
 
   /** Returns the end of the pause; empty if failover is not paused at this time. */
   public Optional<Instant> pauseAt(Instant now) {
@@ -56,38 +57,39 @@ public record Policy(
   public Optional<Policy> restrictionsAt(Instant now) {
     Instant until = pauseAt(now).orElse(DEFAULT.pausedUntil);
     Policy restrictions =
-        new Policy(until, ha.filter(isOn -> !isOn), drained, apart, Optional.empty());
+        new Policy(until, ha.filter(isOn -> !isOn), drained, rules, Optional.empty());
     return Optional.of(restrictions).filter(it -> !it.equals(DEFAULT));
   }
 
   /** Returns this policy with another end of the pause. */
   public Policy withPause(Instant until) {
-    return new Policy(until, ha, drained, apart, home);
+    return new Policy(until, ha, drained, rules, home);
   }
 
   /** Returns this policy with another choice of high availability. */
   public Policy withHa(Optional<Boolean> choice) {
-    return new Policy(pausedUntil, choice, drained, apart, home);
+    return new Policy(pausedUntil, choice, drained, rules, home);
   }
 
   /** Returns this policy with a drain begun or ended. */
   public Policy withDrained(boolean isDrained) {
-    return new Policy(pausedUntil, ha, isDrained, apart, home);
+    return new Policy(pausedUntil, ha, isDrained, rules, home);
   }
 
-  /** Returns this policy with another group of guests that are kept apart. */
-  public Policy withAntiAffinityGroup(String group) {
-    return new Policy(pausedUntil, ha, drained, group, home);
+  /** Returns this policy with changed rules. */
+  public Policy withRules(UnaryOperator<PlacementRules> change) {
+    return new Policy(pausedUntil, ha, drained, change.apply(rules), home);
   }
 
   /** Returns this policy with another home. */
   public Policy withHome(Home.Assignment next) {
-    return new Policy(pausedUntil, ha, drained, apart, Optional.of(next));
+    return new Policy(pausedUntil, ha, drained, rules, Optional.of(next));
   }
 
   Fields fields() {
     Fields fields =
-        new Fields().put("until", pausedUntil).put("drained", drained).put("apart", apart);
+        new Fields().put("until", pausedUntil).put("drained", drained);
+    rules.putInto(fields);
     ha.ifPresent(choice -> fields.put("ha", choice));
     home.ifPresent(it -> fields.put("home", it.host()).put("home_id", it.id()));
     return fields;
@@ -104,7 +106,7 @@ public record Policy(
         fields.get("until", StoredTime::parse),
         fields.find("ha", Boolean::parseBoolean),
         fields.find("drained", Boolean::parseBoolean).orElse(false),
-        fields.find("apart").orElse(""),
+        PlacementRules.in(fields),
         homeIn(fields));
   }
 }

@@ -58,7 +58,7 @@ class FailoverForecastTest {
 
   private void keepApart(String... names) {
     for (String name : names) {
-      policies.put(SampleRecords.uuid(name).toString(), Policy.DEFAULT.withAntiAffinityGroup("db"));
+      policies.put(SampleRecords.uuid(name).toString(), Policy.DEFAULT.withRules(rules -> rules.withApart("db")));
     }
   }
 

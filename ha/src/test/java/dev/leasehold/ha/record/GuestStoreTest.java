@@ -459,8 +459,8 @@ class GuestStoreTest {
     assertThat(restarted.policies()).isEqualTo(Map.of("web", off));
     assertThat(restarted.survey().toString()).contains(policy + ", because it was removed");
 
-    restarted.change("web", it -> it.withAntiAffinityGroup("db"));
-    assertThat(store.policy("web")).isEqualTo(off.withAntiAffinityGroup("db"));
+    restarted.change("web", it -> it.withRules(rules -> rules.withApart("db")));
+    assertThat(store.policy("web")).isEqualTo(off.withRules(rules -> rules.withApart("db")));
     assertThat(restarted.survey().toString()).doesNotContain("" + policy);
   }
 

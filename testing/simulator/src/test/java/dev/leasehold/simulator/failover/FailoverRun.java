@@ -122,7 +122,7 @@ public final class FailoverRun implements World.Driver {
       definitions.put(
           guest, new SimDefinition(guest, guest.toString(), dice.pick(List.of(1, 1, 2)), ""));
       if (dice.chance(0.2)) {
-        world.records().change(guest.uuid().toString(), it -> it.withAntiAffinityGroup("replicas"));
+        world.records().change(guest.uuid().toString(), it -> it.withRules(rules -> rules.withApart("replicas")));
       }
     }
     hosts.forEach(FailoverHost::boot);

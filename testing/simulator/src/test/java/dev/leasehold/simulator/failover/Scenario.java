@@ -249,7 +249,7 @@ public final class Scenario implements World.Driver {
             group ->
                 world
                     .records()
-                    .change(guest.uuid().toString(), it -> it.withAntiAffinityGroup(group)));
+                    .change(guest.uuid().toString(), it -> it.withRules(rules -> rules.withApart(group))));
     value(options, "on")
         .map(this::host)
         .ifPresent(
