@@ -15,6 +15,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Makes sentences of problems, for the terminal, the status page, events and the log. No other
@@ -328,6 +329,9 @@ public final class ProblemText {
               "the image %s of guest %s was removed, renamed or replaced, so the guest's data may be lost when it stops"
                   .formatted(file, guest),
               "do not stop it, but rename the original back, or back the guest up from inside");
+      case RULE_BROKEN ->
+          new Words(
+              "guest %s runs on %s, although %s".formatted(guest, host, cause), mendRule(problem));
       case NO_CARRIER ->
           new Words(
               "%s of host %s has no carrier, so guests there cannot reach that network"
@@ -544,6 +548,7 @@ public final class ProblemText {
       case GUEST_DOWN -> "guest " + subject + " no longer waits for a restart";
       case GUEST_NOT_SHUT_DOWN -> "the wait for the shutdown of guest " + subject + " is over";
       case GUEST_HALTED -> "guest " + subject + " is no longer halted";
+      case RULE_BROKEN -> "guest " + subject + " no longer has to be moved for a rule";
       case DISK_UNAVAILABLE ->
           "guest " + subject + " can use its disks again, or no longer runs on that host";
       case HOST_SILENT -> "host " + subject + " is back, or was fenced or retired";
@@ -594,5 +599,17 @@ public final class ProblemText {
 
   private static String time(Problem problem, Field field) {
     return problem.time(field).map(time -> ClockTime.of(time, time)).orElse(UNKNOWN_TIME);
+  }
+
+  private static Remedy mendRule(Problem problem) {
+    if (problem.get(Field.VALUE).isEmpty()) {
+      return Remedy.of("no host that would keep the rules can take it now; to see them, run")
+          .run("leasehold ha");
+    }
+    Stream<String> options =
+        Stream.of(problem.get(Field.OPTIONS).split(" ")).filter(it -> !it.isEmpty());
+    Stream<String> move = Stream.of(problem.get(Field.GUEST), problem.get(Field.VALUE));
+    return Remedy.of("move it")
+        .run("leasehold migrate", Stream.concat(move, options).toArray(String[]::new));
   }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
-import dev.leasehold.ha.record.PlacementRules;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.ExitCode;
@@ -10,6 +9,7 @@ import dev.leasehold.console.Printable;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.PlacementRules;
 import dev.leasehold.ha.record.Policy;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -117,7 +117,8 @@ record StolenKey(Map<String, Policy> kept, String consequences) {
     List<String> endedLines = new ArrayList<>();
     policies.forEach(
         (id, policy) -> {
-          String name = PlacementRules.hostOf(id).map("host "::concat).orElse(names.getOrDefault(id, id));
+          String name =
+              PlacementRules.hostOf(id).map("host "::concat).orElse(names.getOrDefault(id, id));
           Optional<Policy> restrictions = policy.restrictionsAt(now);
           if (restrictions.isPresent()) {
             kept.put(id, restrictions.get());
@@ -148,7 +149,7 @@ record StolenKey(Map<String, Policy> kept, String consequences) {
     if (policy.drained()) {
       parts.add("drained");
     }
-        parts.addAll(policy.rules().phrases());
+    parts.addAll(policy.rules().phrases());
 
     return String.join(", ", parts);
   }

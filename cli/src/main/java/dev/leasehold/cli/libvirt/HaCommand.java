@@ -5,6 +5,7 @@ import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.GuestStores;
 import dev.leasehold.cli.cluster.SettingsCommand;
 import dev.leasehold.cli.local.Audited;
+import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cli.local.WatchedRead;
 import dev.leasehold.cli.view.StatusText;
@@ -17,25 +18,30 @@ import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.PlacementRules;
 import dev.leasehold.ha.record.Policy;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.Report;
+import dev.leasehold.report.hostdaemon.DaemonReport;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeSet;
 import java.util.UUID;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
-/** {@code leasehold ha}: enables or disables high availability, for one guest or for all. */
+/** {@code leasehold ha}: enables or disables high availability, and sets the placement rules. */
 @Command(
     name = "ha",
-    header = "enable or disable high availability, for one guest or for all",
+    header = "enable or disable high availability, and set rules on where guests run",
     description =
         """
         A guest with high availability (HA) is restarted when its QEMU crashes, and
@@ -46,7 +52,11 @@ import picocli.CommandLine.Parameters;
         Without GUEST the command sets the cluster's default, which is the setting
         restart_guests: "on" for all guests, "autostart" for those that have autostart
         enabled, and "off" for no guest. A guest's own choice overrides the default.
-        Without operands it shows the default and the exceptions. Needs root and the
+        Rules hold for every failover, move and start by Leasehold. It never breaks
+        --only or a reservation. A failover breaks --together and --apart only if the
+        guest would otherwise stay down. Setting a rule moves no guest.
+
+        Without operands it shows the default, the exceptions and the rules. Needs root and the
         cluster key.
         """,
     footer =
@@ -57,18 +67,11 @@ import picocli.CommandLine.Parameters;
               Exempts the guest test1.
           leasehold ha db1 --apart db
               Keeps db1 off the hosts that run another guest of the group db.
+        leasehold ha erp --only kvm1,kvm2
+            Lets erp run on no other host, even if it then stays down.
         """)
 public final class HaCommand extends Subcommand implements Audited {
-  private static final String GROUP = "[A-Za-z0-9._-]{1,64}";
-  private static final String NO_GROUP = "none";
-
-  @Option(
-      names = "--apart",
-      paramLabel = "GROUP",
-      description =
-          "Keep GUEST apart from the other guests of this group in a failover or a drain, as far as"
-              + " there is room. The group \"none\" ends that.")
-  Optional<String> group = Optional.empty();
+  @Mixin RuleOptions rules = new RuleOptions();
 
   @Parameters(index = "0", arity = "0..1", paramLabel = "GUEST")
   Optional<String> subject = Optional.empty();
@@ -78,27 +81,27 @@ public final class HaCommand extends Subcommand implements Audited {
 
   @Override
   public boolean asksForChange() {
-    return subject.isPresent();
+    return subject.isPresent() || rules.areOfHost();
   }
 
   @Override
   public List<String> namedGuests() {
-    return setting.isEmpty() && group.isEmpty() ? List.of() : subject.stream().toList();
+    return setting.isEmpty() && !rules.areOfGuest() ? List.of() : subject.stream().toList();
   }
 
   @Override
   public int run(Terminal terminal) throws Failure {
     LeaseholdConfig config = Configuration.readUsual().config();
-    if (group.isPresent() && (subject.isEmpty() || !group.get().matches(GROUP))) {
-      throw new UsageException(
-          "--apart needs a GUEST, and a group whose name has only letters, digits and ._-");
-    }
+    rules.validate(subject.isPresent());
     Configuration.requireCluster(config, "leasehold ha");
     GuestStore store = GuestStores.writable(config);
     try {
-      if (subject.isEmpty()) {
+      if (rules.areOfHost()) {
+        rules.applyToHost(store, factsOf(store, config), terminal);
+        VisibleEffect.await(config.diskLeaseDir(), terminal);
+      } else if (subject.isEmpty()) {
         show(config, store, terminal);
-      } else if (setting.isEmpty() && group.isEmpty()) {
+      } else if (setting.isEmpty() && !rules.areOfGuest()) {
         SettingsCommand.set(config, Key.RESTART_GUESTS, defaultOf(subject.orElseThrow()), terminal);
       } else {
         change(config, store, terminal);
@@ -140,20 +143,14 @@ public final class HaCommand extends Subcommand implements Audited {
     Optional<Boolean> choice = switches ? choiceOf(setting.orElseThrow()) : Optional.empty();
     UUID uuid = find(subject.orElseThrow(), store);
     String guest = uuid.toString();
-    if (choice.orElse(false)) {
-      requireNotLocal(subject.orElseThrow(), config);
+    if (choice.orElse(false) || rules.restrict()) {
+      requireNotLocal(subject.orElseThrow(), config, switches ? "HA" : "rules");
+    }
+    if (rules.areOfGuest()) {
+      rules.applyToGuest(uuid, subject.orElseThrow(), store, factsOf(store, config), terminal);
     }
     if (switches) {
       store.change(guest, policy -> policy.withHa(choice));
-    }
-    if (group.isPresent()) {
-      boolean ends = group.get().equals(NO_GROUP);
-      store.change(guest, policy -> policy.withRules(it -> it.withApart(ends ? "" : group.get())));
-      terminal.print(
-          ends
-              ? "Guest %s may share a host with any other guest.\n".formatted(name)
-              : "Guest %s is kept apart from the other guests of the group %s.\n"
-                  .formatted(name, group.get()));
     }
     VisibleEffect.await(config.diskLeaseDir(), terminal);
     if (switches) {
@@ -167,15 +164,28 @@ public final class HaCommand extends Subcommand implements Audited {
     }
   }
 
+  /**
+   * Reads the cluster. Rules can be set while no daemon runs, and all hosts then count as alive.
+   */
+  private static FailoverFacts factsOf(GuestStore store, LeaseholdConfig config)
+      throws IOException {
+    Optional<DaemonReport> daemon =
+        DaemonInquiry.ask(new LeaseDirectory(config.diskLeaseDir(), false)).joined();
+    return daemon.isPresent()
+        ? FailoverInquiry.facts(store, config, daemon.get())
+        : FailoverInquiry.facts(store, config, _ -> true);
+  }
+
   /** A local guest has no record, so HA would not even restart it after a crash. */
-  private static void requireNotLocal(String name, LeaseholdConfig config) throws Failure {
+  private static void requireNotLocal(String name, LeaseholdConfig config, String wanted)
+      throws Failure {
     Optional<String> disk =
         name.contains("/") ? Optional.empty() : GuestDisks.localDiskOf(name, config.localDisks());
     if (disk.isPresent()) {
       throw new Failure(
           ExitCode.NO,
-          "guest %s cannot have HA, because its disk %s is local\nMove its disks to the shared storage first: see \"Local guests\" in libvirt.md of the manual."
-              .formatted(Printable.line(name), Printable.line(disk.get())));
+          "guest %s cannot have %s, because its disk %s is local\nMove its disks to the shared storage first: see \"Local guests\" in libvirt.md of the manual."
+              .formatted(Printable.line(name), wanted, Printable.line(disk.get())));
     }
   }
 
@@ -224,16 +234,26 @@ public final class HaCommand extends Subcommand implements Audited {
       throws Failure, IOException {
     terminal.print(SettingsCommand.describeHaDefault(SettingsCommand.restartGuests(config)));
     Map<String, Policy> policies = store.policies();
-    Table table = new Table("GUEST", "HA", "KEPT APART IN GROUP");
+    Table table = new Table("GUEST", "HA", "RULES");
     for (GuestRecord guest : GuestsCommand.byName(store.records())) {
       Policy policy = policies.getOrDefault(guest.uuid().toString(), Policy.DEFAULT);
-      if (policy.ha().isPresent() || !policy.rules().apart().isEmpty()) {
+      List<String> phrases = policy.rules().phrases();
+      if (policy.ha().isPresent() || !phrases.isEmpty()) {
         table.row(
             guest.guest().name(),
             policy.ha().map(isOn -> isOn ? "on" : "off").orElse("default"),
-            policy.rules().apart().isEmpty() ? "-" : policy.rules().apart());
+            phrases.isEmpty() ? "-" : String.join("; ", phrases));
       }
     }
     table.text().ifPresent(text -> terminal.printWrapped("\n" + text));
+    for (String subject : new TreeSet<>(policies.keySet())) {
+      if (policies.getOrDefault(subject, Policy.DEFAULT).rules().isReserved()) {
+        PlacementRules.hostOf(subject)
+            .ifPresent(
+                it ->
+                    terminal.print(
+                        "Host %s is reserved for its own guests.\n".formatted(Printable.line(it))));
+      }
+    }
   }
 }

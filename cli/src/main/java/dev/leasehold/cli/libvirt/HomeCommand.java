@@ -114,7 +114,7 @@ public final class HomeCommand extends Subcommand implements Audited {
             .formatted(Printable.line(guest)));
   }
 
-  private static String known(String name, Homes homes) throws Failure {
+  static String known(String name, Homes homes) throws Failure {
     Optional<String> host = homes.hostCalled(name);
     if (host.isEmpty()) {
       throw new Failure(

@@ -21,6 +21,11 @@ final class MoveOptions {
       description = "Move cold in any case. This needs only the storage, and no network.")
   boolean restart;
 
+  @Option(
+      names = "--ignore-rules",
+      description = "Allow a guest to break a rule to stay together or apart.")
+  boolean ignoresRules;
+
   Set<Request.Flag> flags() {
     Set<Request.Flag> flags = EnumSet.noneOf(Request.Flag.class);
     if (dryRun) {
@@ -31,6 +36,9 @@ final class MoveOptions {
     }
     if (restart) {
       flags.add(Request.Flag.RESTART);
+    }
+    if (ignoresRules) {
+      flags.add(Request.Flag.IGNORE_RULES);
     }
     return flags;
   }

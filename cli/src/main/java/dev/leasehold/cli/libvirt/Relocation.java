@@ -5,12 +5,15 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.Homes;
+import dev.leasehold.ha.placement.RuleBook;
 import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -81,6 +84,7 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
     Set<UUID> uuids = chosen.stream().map(GuestRecord::uuid).collect(Collectors.toSet());
     List<GuestRecord> guests =
         facts.records().stream().filter(it -> it.isListed() && uuids.contains(it.uuid())).toList();
+    Set<UUID> harmless = harmlessAtHome(guests, facts);
     Map<Requester.Asked, String> names = new LinkedHashMap<>();
     List<String> staying = new ArrayList<>();
     for (GuestRecord guest : guests) {
@@ -93,7 +97,11 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
       Optional<String> obstacle = homes.obstacleOf(guest, host.machine().id());
       try {
         if (obstacle.isEmpty()) {
-          names.put(request(guest, home.orElseThrow(), facts, options), name);
+          Set<Request.Flag> own = EnumSet.copyOf(options);
+          if (harmless.contains(guest.uuid())) {
+            own.add(Request.Flag.IGNORE_RULES);
+          }
+          names.put(request(guest, home.orElseThrow(), facts, own), name);
         }
       } catch (Failure e) {
         obstacle = Optional.of(e.firstLine());
@@ -116,6 +124,18 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
       }
     }
     return host.exitCode(staying.isEmpty());
+  }
+
+  /** A group goes home guest by guest, so only its final places count for its rule. */
+  private Set<UUID> harmlessAtHome(List<GuestRecord> guests, FailoverFacts facts) {
+    Homes homes = new Homes(facts);
+    Map<GuestRecord, GuestStore.Offer> moves = new HashMap<>();
+    for (GuestRecord guest : guests) {
+      if (facts.runs(guest) && homes.obstacleOf(guest, host.machine().id()).isEmpty()) {
+        homes.of(guest).flatMap(facts::liveOfferOf).ifPresent(it -> moves.put(guest, it));
+      }
+    }
+    return new RuleBook(facts).harmless(moves);
   }
 
   private int reportAlreadyOn(String guest, String target) {

@@ -9,6 +9,7 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.Placement;
+import dev.leasehold.ha.placement.Terms;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.Request;
 import java.io.IOException;
@@ -17,6 +18,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code leasehold start GUEST [HOST]}: starts a stopped or lost guest on any host. */
@@ -36,6 +38,11 @@ import picocli.CommandLine.Parameters;
               Starts web1 on kvm2.
         """)
 public final class StartCommand extends Subcommand implements Audited {
+  @Option(
+      names = "--ignore-rules",
+      description = "Allow a guest to break a rule to stay together or apart.")
+  boolean ignoresRules;
+
   @Parameters(index = "0", paramLabel = "GUEST")
   String guest = "";
 
@@ -78,12 +85,14 @@ public final class StartCommand extends Subcommand implements Audited {
     return startOn(host, uuid, where);
   }
 
-  private static int startOn(Requester host, UUID uuid, String where) throws IOException, Failure {
-    return host.ask(host.daemonOf(where), Request.Kind.START, uuid, Optional.empty(), Set.of());
+  private int startOn(Requester host, UUID uuid, String where) throws IOException, Failure {
+    Set<Request.Flag> flags = ignoresRules ? Set.of(Request.Flag.IGNORE_RULES) : Set.of();
+    return host.ask(host.daemonOf(where), Request.Kind.START, uuid, Optional.empty(), flags);
   }
 
-  private static String choose(GuestRecord record, FailoverFacts facts) throws Failure {
-    Placement.Choice choice = new Placement(facts).forStart(record);
+  private String choose(GuestRecord record, FailoverFacts facts) throws Failure {
+    Terms terms = new Terms(Terms.Way.START, ignoresRules, false);
+    Placement.Choice choice = new Placement(facts).choose(record, terms, _ -> true);
     if (choice.target().isEmpty()) {
       throw new Failure(
           ExitCode.NO,

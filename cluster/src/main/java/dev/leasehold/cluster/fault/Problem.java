@@ -51,6 +51,9 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     SETTINGS,
     /** The value of a key that is in effect, or the number of the guests in {@link #HOLDER}. */
     VALUE,
+    /** The options of the command that mends the problem, separated by spaces. */
+    OPTIONS,
+
     /** How a guest has ended, if not with its host: {@code crashed}, for example. */
     END,
 

@@ -141,6 +141,8 @@ public enum ProblemKind {
   IMAGE_REMOVED(CRITICAL, LIBVIRT),
   /** A bridge or an interface of a host has no carrier, and guests of the cluster use it. */
   NO_CARRIER(WARNING, FAILOVER, OF_CLUSTER, MAY_BE_MUTED),
+  /** A guest runs on a host on which it breaks one of the site's rules. */
+  RULE_BROKEN(WARNING, FAILOVER, OF_CLUSTER, MAY_BE_MUTED),
 
   /** The heartbeat of another host has stopped. */
   HOST_SILENT(WARNING, FAILOVER, OF_CLUSTER),

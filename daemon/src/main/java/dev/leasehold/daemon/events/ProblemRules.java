@@ -52,6 +52,7 @@ public final class ProblemRules {
           HOST_WITHOUT_HA,
           HOST_LOSS_NOT_COVERED,
           NO_CARRIER,
+          RULE_BROKEN,
           DAEMON_ENDING,
           SETTINGS_PENDING,
           CONFIGURATION_PENDING,

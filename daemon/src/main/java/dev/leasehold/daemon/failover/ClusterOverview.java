@@ -313,6 +313,7 @@ public final class ClusterOverview {
             && cluster.filter(it -> isCovered(guests, it)).isPresent());
     cluster.ifPresent(it -> reportHosts(it, rows.guests(), report));
     cluster.ifPresent(it -> reportAbsences(it, all, report));
+    cluster.ifPresent(it -> it.forecast().brokenRules().forEach(report::addProblem));
     scheduler.problems().forEach(it -> report.addProblem(problemOf(it, ports.settings().store())));
     refusals.forEach(report::addProblem);
     outlook.stream()

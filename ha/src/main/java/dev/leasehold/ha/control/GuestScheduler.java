@@ -571,6 +571,14 @@ public final class GuestScheduler {
     return controllers.values().stream().mapToLong(GuestController::committedMemory).sum();
   }
 
+  /** Returns that part of {@link #committedMemory} which belongs to guests without records. */
+  public long unrecordedMemory() {
+    return controllers.values().stream()
+        .filter(it -> it.record().filter(GuestRecord::isListed).isEmpty())
+        .mapToLong(GuestController::committedMemory)
+        .sum();
+  }
+
   /** Whether a guest is starting on this host, or is migrating to it. */
   public boolean isAnyStarting() {
     return controllers.values().stream()

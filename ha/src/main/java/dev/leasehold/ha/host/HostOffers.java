@@ -76,10 +76,15 @@ public final class HostOffers {
     // The memory of an arriving guest is published with the verdict which says that it arrives.
     // Otherwise the failover check would count that guest twice.
     long committed = guests.committedMemory();
+    long unrecorded = guests.unrecordedMemory();
+
     List<Integer> agents = guests.connectedAgents();
     if (isDue
         || last.filter(it -> it.verdicts().equals(verdicts) && it.obstacle().equals(obstacle))
-            .filter(it -> it.room().committed() == committed || guests.isAnyStarting())
+            .filter(
+                it ->
+                    (it.room().committed() == committed && it.room().unrecorded() == unrecorded)
+                        || guests.isAnyStarting())
             .filter(it -> it.agents().equals(agents) && it.bulletin().equals(bulletin))
             .isEmpty()) {
       HostInventory host = new HostInventory();
@@ -91,7 +96,7 @@ public final class HostOffers {
               ports.settings().name(),
               me.get(),
               ports.clock().wallTime(),
-              room.with(host.freeHugePages()),
+              room.with(host.freeHugePages()).withUnrecorded(unrecorded),
               fences,
               verdicts,
               keys,

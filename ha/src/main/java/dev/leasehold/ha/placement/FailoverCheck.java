@@ -6,7 +6,6 @@ import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.ha.placement.Placement.Choice;
-import dev.leasehold.ha.record.GuestRecord;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -51,7 +50,7 @@ public final class FailoverCheck {
               "guests that do not fail over, because their HA is off or they are suspended: "
                   + Placement.listed(withoutHa)));
     }
-    findings.addAll(groupsTogether());
+
     return findings;
   }
 
@@ -101,19 +100,17 @@ public final class FailoverCheck {
       if (choice.target().isEmpty()) {
         continue;
       }
+      Fit.Fits fit = choice.best().orElseThrow().fit();
       String failsOver = guest + " would fail over to " + choice.target().get().host();
-      if (choice.target().get().verdicts().ejects(choice.guest())) {
+      if (fit.ejects()) {
         findings.add(
             ok(
                 failsOver
                     + " with an empty CD drive, because that host lacks the CD image; if the guest"
                     + " needs the CD, put its image on the shared storage"));
       }
-      if (choice.isBesideMate()) {
-        String group = facts.policyOf(choice.guest()).rules().apart();
-        findings.add(
-            ok(failsOver + ", although that host has another guest of the group " + group));
-      }
+      fit.breach()
+          .ifPresent(it -> findings.add(ok(failsOver + ", although " + it.obstacle().cause())));
     }
     return findings;
   }
@@ -125,29 +122,6 @@ public final class FailoverCheck {
     return choice.doubt().isPresent()
         ? " would be tried, but libvirt may refuse it: "
         : " would not fail over: ";
-  }
-
-  /** Names the guests that should be kept apart, and share a host now. */
-  private List<CheckResult> groupsTogether() {
-    Map<String, List<String>> guests = new TreeMap<>();
-    for (GuestRecord guest : facts.running()) {
-      String group = facts.policyOf(guest).rules().apart();
-      if (!group.isEmpty()) {
-        String where = "of the group %s share the host %s".formatted(group, guest.run().host());
-        guests.computeIfAbsent(where, _ -> new ArrayList<>()).add(guest.guest().name());
-      }
-    }
-    return guests.entrySet().stream()
-        .filter(entry -> entry.getValue().size() > 1)
-        .map(
-            entry ->
-                warning(
-                    "guests %s %s"
-                        .formatted(
-                            Placement.listed(entry.getValue().stream().sorted().toList()),
-                            entry.getKey()),
-                    "migrate one of them; Leasehold moves no guest that runs"))
-        .toList();
   }
 
   private static CheckResult ok(String message) {

@@ -121,6 +121,30 @@ public record FailoverFacts(
         .findFirst();
   }
 
+  /**
+   * Returns the live machine that is starting a guest, or to which the guest is being moved, or
+   * else on which it runs.
+   */
+  Optional<String> machineOf(GuestRecord guest) {
+    Optional<String> destination =
+        switch (guest.wish().orElse(null)) {
+          case Wish.Migrate move when runs(guest) -> Optional.of(move.host());
+          case Wish.MoveCold move -> Optional.of(move.host());
+          case null, default -> Optional.empty();
+        };
+    return starterOf(guest)
+        .or(() -> destination.flatMap(this::liveOfferOf))
+        .map(Offer::machine)
+        .or(() -> runs(guest) ? Optional.of(guest.run().machine()) : Optional.empty());
+  }
+
+  /** Returns these facts with another policy of one guest or host. */
+  public FailoverFacts with(String subject, Policy policy) {
+    Map<String, Policy> changed = new HashMap<>(policies);
+    changed.put(subject, policy);
+    return new FailoverFacts(records, offers, changed, isAlive, rank, now);
+  }
+
   /** Returns the guests that run or are being restarted on each live machine. */
   Map<String, List<GuestRecord>> guestsByMachine() {
     Map<String, List<GuestRecord>> guests = new HashMap<>();

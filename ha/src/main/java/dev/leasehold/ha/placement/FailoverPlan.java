@@ -5,25 +5,29 @@ import dev.leasehold.ha.placement.Placement.Choice;
 import dev.leasehold.ha.record.CountedRestart.Death;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import java.util.function.ToIntFunction;
+import java.util.stream.Collectors;
 
 /**
  * One host's view of the {@link Placement} of the guests that are lost. It makes a failover end as
  * the failover check has forecast, although the hosts do not talk to each other.
  *
  * <p>Nobody keeps or publishes a plan. Each host makes it anew from the store, also in the middle
- * of a failover, and gets the same targets: every host starts its guests in the order of the
- * placement, so the target of the next guest has just the room that the forecast gave it, and no
- * other host has more. A plan only says who goes first. Safety does not depend on it. Immutable.
+ * of a failover, and gets the same targets: the guests that were restarted already count for the
+ * choice of a host only from their place in the order on, however soon they have started. A plan
+ * only says who goes first. Safety does not depend on it. Immutable.
  */
 public final class FailoverPlan {
   /**
@@ -51,20 +55,41 @@ public final class FailoverPlan {
     // Ranking matches patterns, which is slow.
     Map<String, Integer> ranks = new ConcurrentHashMap<>();
     this.rank = name -> ranks.computeIfAbsent(name, facts.rank()::applyAsInt);
-    Placement.Round round = placement.newRound();
-    round.reserveUnpublished(Map.of());
-    for (GuestRecord guest : lost.stream().sorted(FailoverFacts.order(facts.rank())).toList()) {
+    List<GuestRecord> leaving = new ArrayList<>();
+    List<GuestRecord> ahead = restartedAfter(lost, facts);
+    for (GuestRecord guest : lost) {
       Optional<Offer> starter = facts.starterOf(guest);
       if (starter.isPresent()) {
+        ahead.add(guest);
         if (!starter.get().machine().equals(machine)) {
           precedences.put(guest.uuid(), new Precedence(starter.get().host(), 1));
         }
       } else if (FailoverForecast.obstacleAtSource(guest, true, facts).isEmpty()) {
-        Choice choice = round.choose(guest, _ -> true);
-        choice.target().ifPresent(it -> note(guest, it, machine, round));
-        round.take(choice);
+        leaving.add(guest);
       }
     }
+    Comparator<GuestRecord> order = FailoverFacts.order(rank);
+    leaving.sort(order);
+    Queue<GuestRecord> early = new ArrayDeque<>(ahead.stream().sorted(order).toList());
+    Placement.Round round = placement.newRound(leaving, ahead);
+    for (GuestRecord guest : leaving) {
+      while (!early.isEmpty() && order.compare(early.element(), guest) < 0) {
+        round.pass(early.remove());
+      }
+      Choice choice = round.choose(Subject.of(guest), Terms.FAILOVER, _ -> true);
+      choice.target().ifPresent(it -> note(guest, it, machine, round));
+      round.take(choice);
+    }
+  }
+
+  /** Returns the running guests whose last restart was due to the same deaths as these losses. */
+  private static List<GuestRecord> restartedAfter(List<GuestRecord> lost, FailoverFacts facts) {
+    Set<Death> deaths =
+        lost.stream().flatMap(it -> Death.of(it.run()).stream()).collect(Collectors.toSet());
+    return facts.running().stream()
+        .filter(it -> !it.restarts().isEmpty())
+        .filter(it -> it.restarts().getLast().death().filter(deaths::contains).isPresent())
+        .collect(Collectors.toCollection(ArrayList::new));
   }
 
   private void note(GuestRecord guest, Offer target, String machine, Placement.Round round) {
@@ -72,7 +97,7 @@ public final class FailoverPlan {
       own.add(guest);
       return;
     }
-    List<String> better = round.betterThan(machine, guest);
+    List<String> better = round.betterThan(machine, Subject.of(guest));
     // After a failed start, a host that is as good as the target does not wait for another attempt.
     if (!guest.hasRestartAttempt() || !better.isEmpty()) {
       boolean isNext = better.stream().allMatch(target.machine()::equals);
@@ -86,10 +111,14 @@ public final class FailoverPlan {
   }
 
   /**
-   * Whether a guest's own host has lost its first right, because it has died once more within an
-   * hour. A host without a watchdog keeps that right, because the others could not start the guest.
+   * Whether a guest's own host has lost its first right, because a rule forbids it the guest, or
+   * because it has died once more within an hour. A host without a watchdog keeps that right after
+   * its deaths, because the others could not start the guest.
    */
   public boolean shunsOwnHost(GuestRecord lost) {
+    if (placement.rules().forbids(Subject.of(lost), lost.run().host()).isPresent()) {
+      return true;
+    }
     return lost.run().watchdog()
         && Death.of(lost.run())
             .filter(last -> !Set.of(last).containsAll(placement.deathsOf(last.machine())))

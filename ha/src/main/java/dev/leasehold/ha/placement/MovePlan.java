@@ -10,20 +10,18 @@ import dev.leasehold.ha.record.MoveCause.Code;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.ondisk.ShellWord;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * Decides for one guest after the other whether it migrates, moves cold or stays, and to which host
  * it goes. A dry run prints these decisions, and a drain carries them out.
  *
- * <p>A guest with a record is placed as in a failover ({@link Placement}). A guest without a
- * record, such as a guest without leases, goes to the host with the most free memory. Does no I/O
- * of its own. Not thread-safe.
+ * <p>{@link Placement} chooses the host, as in a failover. Does no I/O of its own. Not thread-safe.
  */
 public final class MovePlan {
   private static final MoveCause NO_HOST = Code.NO_TARGET.of(Placement.NO_HOST.message());
@@ -88,6 +86,7 @@ public final class MovePlan {
    * @param lostOn the names of the hosts that have lost a moved guest, and so get no further one
    * @param unconnected the names of the hosts to which a migration cannot connect. They get no
    *     guest. No guest moves cold meanwhile, because it might migrate to one of them
+   * @param ignoresRules see {@link Terms#ignoresRules}
    */
   public record Choices(
       String machine,
@@ -95,7 +94,8 @@ public final class MovePlan {
       Set<String> failed,
       List<String> lostOn,
       List<String> unconnected,
-      Way way) {
+      Way way,
+      boolean ignoresRules) {
     boolean allows(String host) {
       return !failed.contains(host)
           && lostOn.stream().noneMatch(host::equalsIgnoreCase)
@@ -130,29 +130,33 @@ public final class MovePlan {
    *
    * @param unpublished for each host name, the MiB of moved guests that no record counts there, and
    *     that the host's offer may not count yet
+   * @param leaving the guests that are expected to leave in the same request. The other guests of
+   *     the host hold their groups there
    */
-  public MovePlan(Choices request, FailoverFacts all, Map<String, Long> unpublished) {
-    List<Offer> offers =
-        all.offers().stream()
-            .filter(it -> it.machine().equals(request.machine()) || request.allows(it.host()))
-            .toList();
+  public MovePlan(
+      Choices request,
+      FailoverFacts facts,
+      Map<String, Long> unpublished,
+      List<GuestRecord> leaving) {
     this.request = request;
-    this.facts =
-        new FailoverFacts(
-            all.records(), offers, all.policies(), all.isAlive(), all.rank(), all.now());
-    this.round = new Placement(facts).newRound();
-    round.reserveUnpublished(unpublished);
+    this.facts = facts;
+    this.round = new Placement(facts).newRound(leaving, List.of());
+    unpublished.forEach(round::promise);
     this.unknownTarget =
         request
             .target()
             .filter(request::allows)
-            .filter(host -> offers.stream().noneMatch(it -> it.host().equalsIgnoreCase(host)));
+            .filter(
+                host -> facts.offers().stream().noneMatch(it -> it.host().equalsIgnoreCase(host)));
   }
 
-  /** Returns the record of a guest's present run on a machine, if it has one. */
-  private static Optional<GuestRecord> recordOf(Guest guest, FailoverFacts facts, String machine) {
+  /** Returns the record of a guest's present run on this host, if it has one. */
+  private Optional<GuestRecord> recordOf(Guest guest) {
     return facts.running().stream()
-        .filter(it -> it.uuid().equals(guest.uuid()) && it.isOf(machine, RunId.ofPid(guest.pid())))
+        .filter(
+            it ->
+                it.uuid().equals(guest.uuid())
+                    && it.isOf(request.machine(), RunId.ofPid(guest.pid())))
         .findAny();
   }
 
@@ -163,7 +167,29 @@ public final class MovePlan {
    * @param failure why the guest does not migrate, if that is known already
    */
   public Step next(Guest guest, long memory, Mobility mobility, Optional<MoveCause> failure) {
-    Optional<GuestRecord> record = recordOf(guest, facts, request.machine());
+    Optional<GuestRecord> record = recordOf(guest);
+    Subject subject =
+        record
+            .map(Subject::of)
+            .orElse(new Subject(guest.uuid(), guest.name(), request.machine(), memory, record));
+    Step step = decide(subject, mobility, failure);
+    if (step instanceof Stay) {
+      round.keep(subject);
+    }
+    return step;
+  }
+
+  /**
+   * Whether nothing on a guest's own host keeps the guest from the way that the user has allowed.
+   */
+  public static boolean mayLeave(GuestRecord guest, Mobility mobility, Way way) {
+    return guest.guest().hostBinding().isEmpty()
+        && mobility.obstacleToAnyMove().isEmpty()
+        && (way != Way.LIVE || mobility.obstacleToMigration().isEmpty());
+  }
+
+  private Step decide(Subject guest, Mobility mobility, Optional<MoveCause> failure) {
+    Optional<GuestRecord> record = guest.record();
     String boundBy = record.map(it -> it.guest().hostBinding()).orElse(mobility.hostBinding());
     Optional<MoveCause> obstacle =
         mobility
@@ -176,7 +202,8 @@ public final class MovePlan {
       return new Stay(failure, Code.UNKNOWN_TARGET.of(unknownTarget.get()), true);
     }
     if (!request.unconnected().isEmpty()
-        && round.offers().stream().allMatch(it -> it.machine().equals(request.machine()))) {
+        && otherHosts()
+            .noneMatch(it -> Placement.takesGuests(facts.policyOf(it.machine()), facts))) {
       return new Stay(failure, request.connectionFault(), false);
     }
     Optional<MoveCause> cause =
@@ -186,74 +213,92 @@ public final class MovePlan {
                     Optional.of(Code.RESTART_REQUESTED.of()).filter(_ -> request.way() == Way.COLD))
             .or(mobility::obstacleToMigration);
     return record.isPresent()
-        ? withRecord(record.get(), mobility, cause)
-        : withoutRecord(guest.name(), memory, mobility, cause.or(mobility::obstacleOfSnapshots));
+        ? withRecord(guest, mobility, cause)
+        : withoutRecord(guest, mobility, cause.or(mobility::obstacleOfSnapshots));
   }
 
-  /**
-   * Returns the MiB that a guest's target must have left. A user who names the target of a live
-   * migration only gets a warning.
-   */
-  private long needed(long memory, Optional<MoveCause> noMigration) {
-    return request.target().isPresent() && noMigration.isEmpty() ? 0 : memory;
+  /** Returns the other live hosts that the request allows. */
+  private Stream<Offer> otherHosts() {
+    return facts.liveOffers().stream()
+        .filter(it -> !it.machine().equals(request.machine()) && request.allows(it.host()));
   }
 
-  private Optional<String> overfills(String host, long memory) {
-    return round.offers().stream()
-        .filter(it -> request.target().isPresent() && it.host().equals(host))
-        .findFirst()
-        .flatMap(it -> it.room().lacks(memory, Optional.empty()))
-        .map(it -> "that overcommits the memory of %s: %s".formatted(host, it.cause()));
+  /** A user who names the target of a live migration only gets a warning if it has no room. */
+  private Choice choose(Subject guest, boolean isLive, Predicate<Offer> isPreferred) {
+    // A guest that needs a cold move which is not allowed stays for that reason, and not for its
+    // group.
+    boolean ignoresRules = request.ignoresRules() || (!isLive && request.way() == Way.LIVE);
+    Terms terms =
+        new Terms(
+            isLive ? Terms.Way.LIVE : Terms.Way.COLD,
+            ignoresRules,
+            isLive && request.target().isPresent());
+    return round.choose(guest, terms, isPreferred.and(host -> request.allows(host.host())));
+  }
+
+  private Optional<String> overfills(Offer host, long memory) {
+    if (request.target().isEmpty()) {
+      return Optional.empty();
+    }
+    return round
+        .roomOf(host)
+        .lacks(memory, Optional.empty())
+        .map(it -> "that overcommits the memory of %s: %s".formatted(host.host(), it.cause()));
   }
 
   // ---- guests with records, which the other hosts have checked ----
 
-  private Step withRecord(GuestRecord record, Mobility mobility, Optional<MoveCause> noMigration) {
-    String name = record.guest().name();
-    Predicate<Offer> mayBeTried =
-        host -> noMigration.isEmpty() || host.verdicts().doubt(record).isEmpty();
-    long needed = needed(record.guest().memory(), noMigration);
+  private Step withRecord(Subject guest, Mobility mobility, Optional<MoveCause> noMigration) {
+    GuestRecord record = guest.record().orElseThrow();
+    String name = guest.name();
+    boolean isLive = noMigration.isEmpty();
+    Choice any = choose(guest, isLive, _ -> true);
+    if (any.target().isEmpty() && any.onlyCold().isPresent() && !any.isPending()) {
+      return withRecord(
+          guest, mobility, Optional.of(Code.ONLY_COLD.of(any.onlyCold().get().message())));
+    }
     Choice best =
-        round.choose(record, needed, mayBeTried.and(host -> !host.verdicts().ejects(record)));
-    Choice choice = best.target().isPresent() ? best : round.choose(record, needed, _ -> true);
+        choose(
+            guest,
+            isLive,
+            host ->
+                !host.verdicts().ejects(record)
+                    && (isLive || host.verdicts().doubt(record).isEmpty()));
+    Choice choice = best.target().isPresent() ? best : any;
+    // A host that has yet to check the guest may have the CD that the others lack.
     if (choice.target().isEmpty() || (best.target().isEmpty() && best.isPending())) {
-      // A host that has yet to check the guest may have the CD that the others lack.
+      Choice refused = choice.target().isEmpty() ? any : best;
       return new Stay(
           noMigration,
-          request.withLoss(Code.NO_TARGET.of(best.obstacle().orElseThrow().message()), name),
-          best.isPending() || isTargetJoining());
+          request.withLoss(Code.NO_TARGET.of(refused.obstacle().orElseThrow().message()), name),
+          refused.isPending() || isTargetJoining());
     }
+    Fit.Fits fit = choice.best().orElseThrow().fit();
     String host = choice.target().get().host();
-    Optional<String> deadLink = choice.target().get().verdicts().deadLink(record);
+    Optional<String> deadLink = fit.deadLink();
     boolean isConnectedHere =
         facts.offerOf(request.machine()).flatMap(it -> it.verdicts().deadLink(record)).isEmpty();
     if (deadLink.isPresent() && isConnectedHere && request.target().isEmpty()) {
       return new Stay(
           noMigration, Code.NO_CARRIER.of(deadLink.get(), host, ShellWord.of(name)), false);
     }
-    boolean ejects = best.target().isEmpty();
-    Optional<MoveCause> cause =
-        noMigration.or(
-            () ->
-                Optional.of(Code.MEDIUM_MISSING.of(host))
-                    .filter(_ -> ejects && mobility.has(Limit.REQUIRED_MEDIUM)));
-    if (needed != needed(record.guest().memory(), cause)) {
-      return withRecord(record, mobility, cause);
+    if (isLive && fit.ejects() && mobility.has(Limit.REQUIRED_MEDIUM)) {
+      return withRecord(guest, mobility, Optional.of(Code.MEDIUM_MISSING.of(host)));
     }
-    if (cause.isPresent() && choice.doubt().isPresent()) {
+    if (!isLive && choice.doubt().isPresent()) {
       // In a cold move, libvirt would decide only when the guest has been shut down.
       return new Stay(
-          cause, Code.START_IN_DOUBT.of(choice.doubt().get().message()), choice.isPending());
+          noMigration, Code.START_IN_DOUBT.of(choice.doubt().get().message()), choice.isPending());
     }
     Optional<String> proviso =
-        choice
-            .target()
-            .flatMap(it -> it.verdicts().doubt(record))
-            .map(it -> "but libvirt there may refuse it: " + it.message());
+        fit.doubt().map(it -> "but libvirt there may refuse it: " + it.message());
     Step step =
-        cause.isEmpty()
-            ? new Migrate(host, proviso, overfills(host, record.guest().memory()))
-            : coldByRecord(new MoveCold(host, cause.get(), record, ejects), record, mobility);
+        isLive
+            ? new Migrate(host, proviso, overfills(choice.target().get(), guest.memory()))
+            : coldByRecord(
+                new MoveCold(host, noMigration.orElseThrow(), record, fit.ejects()),
+                record,
+                mobility);
     if (!(step instanceof Stay)) {
       round.take(choice);
     }
@@ -265,8 +310,7 @@ public final class MovePlan {
    * answered, but no other host has a live offer.
    */
   private boolean isTargetJoining() {
-    return request.target().filter(request::allows).isPresent()
-        && facts.liveOffers().stream().allMatch(it -> it.machine().equals(request.machine()));
+    return request.target().filter(request::allows).isPresent() && otherHosts().findAny().isEmpty();
   }
 
   private Step coldByRecord(MoveCold move, GuestRecord record, Mobility mobility) {
@@ -286,29 +330,24 @@ public final class MovePlan {
 
   // ---- guests that no other host has checked ----
 
-  private Step withoutRecord(
-      String name, long memory, Mobility mobility, Optional<MoveCause> noMigration) {
-    List<Offer> takers =
-        round.offers().stream()
-            .filter(host -> !host.machine().equals(request.machine()) && host.obstacle().isEmpty())
-            .toList();
-    Optional<Offer> best =
-        takers.stream()
-            .filter(host -> needed(memory, noMigration) <= Math.max(0, host.room().memory()))
-            .max(Comparator.comparingLong(host -> host.room().memory()));
-    if (best.isEmpty()) {
-      MoveCause noTarget = takers.isEmpty() ? NO_HOST : Code.NO_ROOM.of(String.valueOf(memory));
-      return new Stay(noMigration, request.withLoss(noTarget, name), false);
+  private Step withoutRecord(Subject guest, Mobility mobility, Optional<MoveCause> noMigration) {
+    Choice choice = choose(guest, noMigration.isEmpty(), _ -> true);
+    if (choice.target().isEmpty()) {
+      MoveCause noTarget = Code.NO_TARGET.of(choice.obstacle().orElseThrow().message());
+      return new Stay(noMigration, request.withLoss(noTarget, guest.name()), false);
     }
     if (noMigration.isPresent()) {
       return new Stay(noMigration, Code.NO_RECORD.of(), false);
     }
-    String host = best.get().host();
+    Offer host = choice.target().get();
     Optional<String> medium =
         mobility.localMedium().filter(_ -> mobility.has(Limit.REQUIRED_MEDIUM));
     Step step =
-        new Migrate(host, medium.map("if that host has its CD "::concat), overfills(host, memory));
-    round.reserve(best.get().machine(), memory);
+        new Migrate(
+            host.host(),
+            medium.map("if that host has its CD "::concat),
+            overfills(host, guest.memory()));
+    round.take(choice);
     return step;
   }
 

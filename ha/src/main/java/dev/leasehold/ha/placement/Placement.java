@@ -9,28 +9,31 @@ import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.HugePages;
 import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.Policy;
+import dev.leasehold.ha.record.Verdicts;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Function;
+import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
- * Chooses a host for each guest that needs one. The failover check, a real failover, a drain and a
- * start by hand all use this choice.
+ * Answers whether a guest may go to a host ({@link Round#fit}), and which host is best ({@link
+ * Round#choose}). A failover and its check, a drain, a move, their dry runs and a start by hand all
+ * use these two methods.
  *
- * <p>The guests are placed one by one, in the order of a failover. A host can take a guest if it is
- * neither paused nor drained, has a libvirt that works, has checked the guest and found no veto,
- * and still has room for it. Among those hosts, the guest goes to one with the least {@link
- * Drawbacks}, then to its home, and then to the one with the most free memory. Does no I/O.
- * Immutable.
+ * <p>The guests are placed one by one. Among the hosts that take a guest, it goes to one with the
+ * least drawbacks ({@link Fit.Fits}), then to its home, and then to the one with the most free
+ * memory. Does no I/O. Immutable.
  */
 public final class Placement {
   /** The most groups of hosts for which an obstacle names what they lack. */
@@ -39,63 +42,57 @@ public final class Placement {
   /** An obstacle names at most this many hosts with the same cause. */
   private static final int MAX_HOSTS = 3;
 
-  private static final FailoverObstacle UNCHECKED =
-      new FailoverObstacle(
-          "the guest has not been checked yet",
-          "wait some seconds; if that does not help, run \"leasehold status\" there");
-
   public static final FailoverObstacle NO_HOST =
       new FailoverObstacle(
           "no other host is available",
           "another host must be up, and be neither drained nor paused");
 
+  /** The answer of one host. */
+  public record Answer<F extends Fit>(Offer host, F fit) {}
+
   /**
    * The choice for one guest. It has a target or an obstacle, or both if its target has a doubt.
    *
-   * @param target the offer of the host that takes the guest
+   * @param best the host that takes the guest
    * @param obstacle why no host is sure to take the guest
    * @param isPending whether the guest has an obstacle, and a host has yet to check it
-   * @param isBesideMate whether the target has another guest of this guest's group
+   * @param onlyCold why a guest with an obstacle cannot migrate to the hosts that could start it
    */
   public record Choice(
-      GuestRecord guest,
-      Optional<Offer> target,
+      Subject subject,
+      Optional<Answer<Fit.Fits>> best,
       Optional<FailoverObstacle> obstacle,
       boolean isPending,
-      boolean isBesideMate) {
+      Optional<FailoverObstacle> onlyCold) {
+
     static Choice nowhere(GuestRecord guest, FailoverObstacle obstacle, boolean isPending) {
-      return new Choice(guest, Optional.empty(), Optional.of(obstacle), isPending, false);
+      return new Choice(
+          Subject.of(guest), Optional.empty(), Optional.of(obstacle), isPending, Optional.empty());
+    }
+
+    /** Returns the record of the guest, which must have one. */
+    public GuestRecord guest() {
+      return subject.record().orElseThrow();
+    }
+
+    /** Returns the offer of the host that takes the guest. */
+    public Optional<Offer> target() {
+      return best.map(Answer::host);
     }
 
     /** Says why the guest may not start although it has a target. */
     public Optional<FailoverObstacle> doubt() {
-      return obstacle.filter(_ -> target.isPresent());
+      return best.isPresent() ? obstacle : Optional.empty();
     }
-  }
-
-  /** A group of guests that are kept apart, on one host. */
-  private record Group(String name, String machine) {}
-
-  /**
-   * What speaks against a host that can take a guest, the gravest first.
-   *
-   * @param isFlapping whether the host has died more than once within an hour
-   * @param mates how many guests of the guest's group the host has
-   */
-  private record Drawbacks(boolean hasDoubt, boolean lacksCarrier, boolean isFlapping, int mates) {
-    static final Comparator<Drawbacks> LEAST_FIRST =
-        Comparator.comparing(Drawbacks::hasDoubt)
-            .thenComparing(Drawbacks::lacksCarrier)
-            .thenComparing(Drawbacks::isFlapping)
-            .thenComparingInt(Drawbacks::mates);
   }
 
   private final FailoverFacts facts;
   private final Map<String, Set<Death>> deaths;
   private final List<Offer> takers;
+  private final RuleBook rules;
 
-  /** How many guests of each group run or start on each host. */
-  private final Map<Group, Integer> mates = new HashMap<>();
+  /** The MiB of the guests that the records have on each machine, or on their way to it. */
+  private final Map<String, Long> recorded = new HashMap<>();
 
   /** Creates the placement for the cluster as it is at one moment. */
   public Placement(FailoverFacts facts) {
@@ -105,42 +102,55 @@ public final class Placement {
             .filter(offer -> takesGuests(facts.policyOf(offer.machine()), facts))
             .toList();
     this.deaths = facts.recentDeaths();
+    this.rules = new RuleBook(facts);
     facts
         .guestsByMachine()
-        .forEach((machine, guests) -> guests.forEach(it -> countMate(mates, it, machine)));
-  }
-
-  private void countMate(Map<Group, Integer> counts, GuestRecord guest, String machine) {
-    String group = facts.policyOf(guest).rules().apart();
-    if (!group.isEmpty()) {
-      counts.merge(new Group(group, machine), 1, Integer::sum);
-    }
+        .forEach(
+            (machine, guests) ->
+                recorded.put(machine, guests.stream().mapToLong(it -> it.guest().memory()).sum()));
   }
 
   public static boolean takesGuests(Policy host, FailoverFacts facts) {
     return !host.drained() && host.pauseAt(facts.now()).isEmpty();
   }
 
+  /** Returns the rules, with the guests where they are now. */
+  RuleBook rules() {
+    return rules;
+  }
+
   /**
-   * Places guests that leave their hosts at the same time. This does not ask whether a guest may
-   * leave: {@link FailoverForecast} knows what binds a guest to its host.
+   * Places guests that fail over at the same time. This does not ask whether a guest may leave:
+   * {@link FailoverForecast} knows what binds a guest to its host.
    *
    * @return a choice for each guest, in the order of a failover
    */
   public List<Choice> of(Collection<GuestRecord> guests) {
-    Round round = new Round();
+    List<GuestRecord> ordered = guests.stream().sorted(FailoverFacts.order(facts.rank())).toList();
+    Round round = newRound(ordered, List.of());
     List<Choice> choices = new ArrayList<>();
-    for (GuestRecord guest : guests.stream().sorted(FailoverFacts.order(facts.rank())).toList()) {
-      Choice choice = round.choose(guest, _ -> true);
+    for (GuestRecord guest : ordered) {
+      Choice choice = round.choose(Subject.of(guest), Terms.FAILOVER, _ -> true);
       round.take(choice);
       choices.add(choice);
     }
     return choices;
   }
 
-  /** Begins a placement in which the caller chooses a host for one guest after the other. */
-  public Round newRound() {
-    return new Round();
+  /** Chooses a host for one guest, while all others stay where they are. */
+  public Choice choose(GuestRecord guest, Terms terms, Predicate<Offer> isAllowed) {
+    return newRound(List.of(), List.of()).choose(Subject.of(guest), terms, isAllowed);
+  }
+
+  /**
+   * Begins a placement in which the caller chooses a host for one guest after the other.
+   *
+   * @param leaving the guests that are going to get another host, so that their groups can follow
+   * @param ahead the guests of the same placement that have their new hosts already. The caller
+   *     calls {@link Round#pass} when it is their turn
+   */
+  Round newRound(List<GuestRecord> leaving, List<GuestRecord> ahead) {
+    return new Round(leaving, ahead);
   }
 
   /** Returns the deaths of a machine in the last hour. */
@@ -148,221 +158,314 @@ public final class Placement {
     return deaths.getOrDefault(machine, Set.of());
   }
 
-  /**
-   * Chooses the host on which a person's start puts a guest that runs nowhere. That is its last
-   * host, unless that is unable or flapping. No host checks a stopped guest in advance, so a host
-   * that has not checked the guest is a candidate too, after those that have.
-   */
-  public Choice forStart(GuestRecord guest) {
-    Round round = new Round();
-    Predicate<TargetHost> isLast = host -> host.offer.machine().equals(guest.run().machine());
-    boolean isBound = !guest.guest().hostBinding().isEmpty();
-    return round.hosts.stream()
-        .filter(host -> host.offer.obstacle().isEmpty())
-        .filter(host -> host.room.lacks(guest.guest().memory(), hugePagesOf(guest)).isEmpty())
-        .filter(isLast.or(host -> !isBound && host.offer.verdicts().obstacle(guest).isEmpty()))
-        .min(
-            Comparator.<TargetHost, Boolean>comparing(host -> isFlapping(host.offer))
-                .thenComparing(host -> !isLast.test(host))
-                .thenComparing(host -> host.isPending(guest))
-                .thenComparing(round.bestFirst(guest)))
-        .map(host -> new Choice(guest, Optional.of(host.offer), Optional.empty(), false, false))
-        .orElseGet(() -> round.choose(guest, _ -> true));
-  }
-
-  private boolean isFlapping(Offer host) {
-    return deathsOf(host.machine()).size() > 1;
-  }
-
   /** Returns the huge pages that a guest takes, as its own host has published them. */
   Optional<HugePages> hugePagesOf(GuestRecord guest) {
     return facts.offerOf(guest.run().machine()).flatMap(it -> it.verdicts().hugePages(guest));
   }
 
-  /** A host that takes guests, with the room that it has left in one placement. */
-  private static final class TargetHost {
+  /** A host that takes guests, as one placement has filled it so far. */
+  private static final class Target {
     private final Offer offer;
+
+    /** What is left for further guests. */
     private MemoryCapacity room;
 
-    TargetHost(Offer offer) {
+    /**
+     * The free MiB by which hosts are ranked. Unlike {@link #room}, this follows from the records,
+     * and so does not depend on when the host has published its offer.
+     */
+    private long free;
+
+    /** A host publishes its room only some time after a start, but the records show it at once. */
+    Target(Offer offer, long recorded) {
+      MemoryCapacity published = offer.room();
       this.offer = offer;
-      this.room = offer.room();
+      this.free = published.total() - published.unrecorded() - recorded;
+      this.room = published.less(Math.max(0, published.memory() - free), Optional.empty());
     }
 
-    Optional<FailoverObstacle> obstacle(GuestRecord guest, long memory, Optional<HugePages> pages) {
-      if (offer.obstacle().isPresent()) {
-        return offer.obstacle();
-      }
-      if (isPending(guest)) {
-        return Optional.of(UNCHECKED);
-      }
-      if (offer.verdicts().isArriving(guest)) {
-        return Optional.empty();
-      }
-      return offer.verdicts().obstacle(guest).or(() -> room.lacks(memory, pages));
-    }
-
-    Optional<FailoverObstacle> doubt(GuestRecord guest) {
-      return offer.verdicts().doubt(guest);
-    }
-
-    /** Whether the host may take the guest once it has checked it. */
-    boolean isPending(GuestRecord guest) {
-      return offer.obstacle().isEmpty() && !offer.verdicts().hasChecked(guest);
+    void reserve(long memory, Optional<HugePages> pages) {
+      room = room.less(memory, pages);
+      free -= memory;
     }
   }
 
   /** What the hosts have taken so far in one placement. Not thread-safe. */
   public final class Round {
-    private final List<TargetHost> hosts = takers.stream().map(TargetHost::new).toList();
-    private final Map<Group, Integer> groups = new HashMap<>(mates);
+    private final Map<String, Target> hosts = new LinkedHashMap<>();
+    private final RuleBook book = new RuleBook(rules);
 
-    /** The hosts to which the guests of a machine may go, by the id of that machine. */
-    private final Map<String, List<TargetHost>> othersThan = new HashMap<>();
+    /** The leaving guests of each group that stays together, until their turn has come. */
+    private final Map<String, List<Subject>> followers = new HashMap<>();
 
-    private Round() {}
+    /** The guests that have their new hosts already, until their turn has come. */
+    private final Set<UUID> ahead = new HashSet<>();
+
+    /** For each machine, the MiB of the followers whose group is there. */
+    private final Map<String, Long> expected = new HashMap<>();
+
+    private Round(List<GuestRecord> leaving, List<GuestRecord> early) {
+      for (Offer offer : takers) {
+        hosts.put(offer.machine(), new Target(offer, recorded.getOrDefault(offer.machine(), 0L)));
+      }
+      for (GuestRecord record : leaving) {
+        Subject guest = Subject.of(record);
+        book.remove(guest);
+        String group = book.of(guest).together();
+        if (!group.isEmpty()) {
+          followers.computeIfAbsent(group, _ -> new ArrayList<>()).add(guest);
+        }
+      }
+      for (GuestRecord guest : early) {
+        ahead.add(guest.uuid());
+        facts.machineOf(guest).map(hosts::get).ifPresent(it -> it.free += guest.guest().memory());
+      }
+      expectFollowers();
+    }
+
+    private void expectFollowers() {
+      expected.clear();
+      for (List<Subject> group : followers.values()) {
+        long memory = group.stream().mapToLong(Subject::memory).sum();
+        book.companionsOf(group.getFirst()).stream()
+            .filter(it -> !ahead.contains(it.guest().uuid()))
+            .findFirst()
+            .ifPresent(it -> expected.merge(it.machine(), memory, Long::sum));
+      }
+    }
+
+    /** Says whether a guest may go to a host that is alive, and is neither drained nor paused. */
+    private Fit fit(Subject guest, Target host, Terms terms) {
+      Offer offer = host.offer;
+      Optional<Breach> breach = book.breach(guest, offer.host(), offer.machine());
+      if (breach.filter(Breach::isStrict).isPresent()) {
+        return new Fit.Forbidden(breach.get());
+      }
+      Optional<Fit> refusal = refusal(guest, host, terms, guest.memory());
+      if (refusal.isPresent()) {
+        return refusal.get();
+      }
+      if (breach.isEmpty()) {
+        breach = leftBehind(guest, host, terms);
+      }
+      if (breach.isPresent() && !terms.ignoresRules()) {
+        return new Fit.Forbidden(breach.get());
+      }
+      Verdicts found = offer.verdicts();
+      Optional<FailoverObstacle> notLive =
+          terms.way() == Terms.Way.LIVE
+              ? guest.record().flatMap(found::liveObstacle)
+              : Optional.empty();
+      if (notLive.isPresent()) {
+        return new Fit.OnlyCold(notLive.get());
+      }
+      long others = expected.getOrDefault(offer.machine(), 0L);
+      return new Fit.Fits(
+          guest.record().flatMap(found::doubt),
+          guest.record().flatMap(found::deadLink),
+          breach,
+          book.rivalsOn(offer.machine(), guest).size(),
+          deathsOf(offer.machine()).size() > 1,
+          others > 0 && !isExpectedOn(offer, guest) && guest.memory() + others > host.room.memory(),
+          guest.record().filter(found::ejects).isPresent());
+    }
+
+    private boolean isExpectedOn(Offer host, Subject guest) {
+      return book.companionsOf(guest).stream().anyMatch(it -> it.machine().equals(host.machine()));
+    }
+
+    /**
+     * Says why a host cannot take a guest, whatever the rules are, if it needs so many MiB there.
+     */
+    private Optional<Fit> refusal(Subject guest, Target host, Terms terms, long memory) {
+      Offer offer = host.offer;
+      if (offer.obstacle().isPresent()) {
+        return Optional.of(new Fit.Unable(offer.obstacle().get()));
+      }
+      if (guest.record().isPresent() && !offer.machine().equals(guest.machine())) {
+        GuestRecord record = guest.record().get();
+        if (terms.way() != Terms.Way.START && !offer.verdicts().hasChecked(record)) {
+          return Optional.of(new Fit.Unchecked());
+        }
+        if (offer.verdicts().isArriving(record)) {
+          return Optional.empty();
+        }
+        Optional<FailoverObstacle> veto =
+            terms.way() == Terms.Way.START && !record.guest().hostBinding().isEmpty()
+                ? Optional.of(Veto.BOUND.beforeLoss(record))
+                : offer.verdicts().obstacle(record);
+        if (veto.isPresent()) {
+          return Optional.of(new Fit.Unable(veto.get()));
+        }
+      }
+      Optional<HugePages> pages = pagesOf(guest);
+      long needed = terms.ignoresRoom() ? 0 : memory;
+      return host.room.holds(needed, pages)
+          ? Optional.empty()
+          : Optional.of(new Fit.Full(host.room, needed, pages));
+    }
+
+    /** The first guest of a group to be placed needs a host to which the others can follow it. */
+    private Optional<Breach> leftBehind(Subject guest, Target host, Terms terms) {
+      String group = book.of(guest).together();
+      if (!followers.containsKey(group) || !book.companionsOf(guest).isEmpty()) {
+        return Optional.empty();
+      }
+      long memory = guest.memory() + expected.getOrDefault(host.offer.machine(), 0L);
+      for (Subject mate : followers.get(group)) {
+        if (!mate.uuid().equals(guest.uuid())) {
+          memory += mate.memory();
+          if (book.breach(mate, host.offer.host(), host.offer.machine()).isPresent()
+              || refusal(mate, host, terms, memory).isPresent()) {
+            return Optional.of(new Breach.Together(group, mate.name()));
+          }
+        }
+      }
+      return Optional.empty();
+    }
+
+    private Optional<HugePages> pagesOf(Subject guest) {
+      return guest.record().flatMap(Placement.this::hugePagesOf);
+    }
+
+    private List<Answer<Fit>> answers(Subject guest, Terms terms) {
+      List<Answer<Fit>> answers = new ArrayList<>();
+      for (Target host : hosts.values()) {
+        if (terms.way() == Terms.Way.START || !host.offer.machine().equals(guest.machine())) {
+          answers.add(new Answer<>(host.offer, fit(guest, host, terms)));
+        }
+      }
+      return answers;
+    }
+
+    private static Stream<Answer<Fit.Fits>> fitting(List<Answer<Fit>> answers) {
+      return answers.stream()
+          .filter(it -> it.fit() instanceof Fit.Fits)
+          .map(it -> new Answer<>(it.host(), (Fit.Fits) it.fit()));
+    }
 
     /** Chooses a guest's target among the allowed hosts. Only {@link #take} uses up its room. */
-    public Choice choose(GuestRecord guest, Predicate<Offer> isAllowed) {
-      return choose(guest, guest.guest().memory(), isAllowed);
+    public Choice choose(Subject guest, Terms terms, Predicate<Offer> isAllowed) {
+      List<Answer<Fit>> answers =
+          answers(guest, terms).stream().filter(it -> isAllowed.test(it.host())).toList();
+      Optional<Answer<Fit.Fits>> best = fitting(answers).min(bestFirst(guest, terms));
+      if (best.filter(it -> it.fit().doubt().isEmpty()).isPresent()) {
+        return new Choice(guest, best, Optional.empty(), false, Optional.empty());
+      }
+      boolean isPending = answers.stream().anyMatch(it -> it.fit() instanceof Fit.Unchecked);
+      List<Answer<Fit>> cold =
+          answers.stream().filter(it -> it.fit() instanceof Fit.OnlyCold).toList();
+      return new Choice(
+          guest,
+          best,
+          Optional.of(answers.isEmpty() ? NO_HOST : summary(answers)),
+          isPending,
+          cold.isEmpty() ? Optional.empty() : Optional.of(summary(cold)));
     }
 
-    /** Chooses a target that has at least so many MiB left, whatever the guest declares. */
-    public Choice choose(GuestRecord guest, long memory, Predicate<Offer> isAllowed) {
-      Optional<HugePages> pages = hugePagesOf(guest);
-      String group = facts.policyOf(guest).rules().apart();
-      List<TargetHost> others = othersFor(guest);
-      Comparator<TargetHost> order = bestFirst(guest);
-      TargetHost best = null;
-      for (TargetHost host : others) {
-        // The search for an obstacle comes last, because it costs most.
-        if ((best == null || order.compare(host, best) < 0)
-            && isAllowed.test(host.offer)
-            && host.obstacle(guest, memory, pages).isEmpty()) {
-          best = host;
-        }
+    private Comparator<Answer<Fit.Fits>> bestFirst(Subject guest, Terms terms) {
+      String home = guest.record().map(it -> Home.nameOf(it, facts.policyOf(it))).orElse("");
+      Comparator<Answer<Fit.Fits>> order =
+          Comparator.comparing((Answer<Fit.Fits> it) -> it.fit(), Fit.Fits.BEST_FIRST)
+              .thenComparing(it -> !it.host().host().equalsIgnoreCase(home))
+              .thenComparingLong(it -> -targetOf(it.host()).free);
+      if (terms.way() != Terms.Way.START) {
+        return order;
       }
-      Optional<Offer> target = Optional.ofNullable(best).map(host -> host.offer);
-      boolean isBesideMate = best != null && groupMembersOn(best, group) > 0;
-      if (best != null && best.doubt(guest).isEmpty()) {
-        return new Choice(guest, target, Optional.empty(), false, isBesideMate);
-      }
-      FailoverObstacle obstacle =
-          others.isEmpty()
-              ? NO_HOST
-              : summary(
-                  others, host -> host.obstacle(guest, memory, pages).or(() -> host.doubt(guest)));
-      boolean isPending = others.stream().anyMatch(host -> host.isPending(guest));
-      return new Choice(guest, target, Optional.of(obstacle), isPending, isBesideMate);
+      return Comparator.comparing((Answer<Fit.Fits> it) -> it.fit().breach().isPresent())
+          .thenComparing(it -> it.fit().isFlapping())
+          .thenComparing(it -> !it.host().machine().equals(guest.machine()))
+          .thenComparing(it -> guest.record().filter(it.host().verdicts()::hasChecked).isEmpty())
+          .thenComparing(order);
     }
 
-    /** Counts a guest as running on its target, if it has one. */
+    private Target targetOf(Offer host) {
+      return Objects.requireNonNull(hosts.get(host.machine()));
+    }
+
+    /** Counts a guest as running on its target. A guest without a target runs nowhere. */
     public void take(Choice choice) {
-      if (choice.target().isEmpty()) {
-        return;
+      Subject guest = choice.subject();
+      if (choice.target().isPresent()) {
+        Offer host = choice.target().get();
+        if (guest.record().filter(host.verdicts()::isArriving).isEmpty()) {
+          targetOf(host).reserve(guest.memory(), pagesOf(guest));
+        }
+        book.put(guest, host.machine());
       }
-      GuestRecord guest = choice.guest();
-      String machine = choice.target().get().machine();
-      if (!choice.target().get().verdicts().isArriving(guest)) {
-        reserve(machine, guest.guest().memory(), hugePagesOf(guest));
+      endTurn(guest);
+    }
+
+    /** Counts a guest as staying on its host. */
+    void keep(Subject guest) {
+      book.put(guest, guest.machine());
+      endTurn(guest);
+    }
+
+    /** Counts a guest that has its new host already, now that its turn has come. */
+    void pass(GuestRecord guest) {
+      ahead.remove(guest.uuid());
+      facts.machineOf(guest).map(hosts::get).ifPresent(it -> it.free -= guest.guest().memory());
+      endTurn(Subject.of(guest));
+    }
+
+    private void endTurn(Subject guest) {
+      List<Subject> group = followers.get(book.of(guest).together());
+      if (group != null) {
+        group.removeIf(it -> it.uuid().equals(guest.uuid()));
+        followers.values().removeIf(List::isEmpty);
+        expectFollowers();
       }
-      countMate(groups, guest, machine);
     }
 
     /**
-     * Takes from each host's room the guests that its offer does not count yet. A host publishes
-     * its room only some time after a start or an arrival, but the records show those at once.
-     *
-     * @param unrecorded for each host name, the MiB of further guests that no record counts there
+     * Takes the memory of guests that are on their way to a host, or that have no record there. The
+     * host's offer may count them already.
      */
-    void reserveUnpublished(Map<String, Long> unrecorded) {
-      Map<String, List<GuestRecord>> guests = facts.guestsByMachine();
-      for (Offer offer : takers) {
-        long recorded =
-            guests.getOrDefault(offer.machine(), List.of()).stream()
-                .mapToLong(it -> it.guest().memory())
-                .sum();
-        long all = recorded + unrecorded.getOrDefault(offer.host(), 0L);
-        reserve(offer.machine(), Math.max(0, all - offer.room().committed()));
-      }
-    }
-
-    /** Takes so many MiB of a machine's room, for a guest without a record. */
-    public void reserve(String machine, long memory) {
-      reserve(machine, memory, Optional.empty());
-    }
-
-    private void reserve(String machine, long memory, Optional<HugePages> pages) {
-      for (TargetHost host : hosts) {
-        if (host.offer.machine().equals(machine)) {
-          host.room = host.room.less(memory, pages);
+    void promise(String host, long memory) {
+      for (Target target : hosts.values()) {
+        if (target.offer.host().equals(host)) {
+          MemoryCapacity published = target.offer.room();
+          long all = recorded.getOrDefault(target.offer.machine(), 0L) + memory;
+          long left = Math.min(target.room.memory(), published.total() - all);
+          target.room = target.room.less(target.room.memory() - left, Optional.empty());
+          target.free -= memory;
         }
       }
     }
 
-    /** Returns the offers of the hosts that take guests, each with the room that it has left. */
-    public List<Offer> offers() {
-      return hosts.stream().map(host -> host.offer.withRoom(host.room)).toList();
+    /** Returns the room that a host which takes guests has left. */
+    MemoryCapacity roomOf(Offer host) {
+      return targetOf(host).room;
     }
 
     /**
-     * Returns the machines that can take a guest and have lesser drawbacks than the given one. If
-     * that one cannot take the guest, those are all that can.
+     * Returns the machines to which a guest could fail over with lesser drawbacks than to the given
+     * one. If that one cannot take the guest, those are all that can.
      */
-    List<String> betterThan(String machine, GuestRecord guest) {
-      Optional<HugePages> pages = hugePagesOf(guest);
-      List<TargetHost> able =
-          othersFor(guest).stream()
-              .filter(host -> host.obstacle(guest, guest.guest().memory(), pages).isEmpty())
-              .toList();
-      Optional<TargetHost> given =
-          able.stream().filter(host -> host.offer.machine().equals(machine)).findFirst();
-      Comparator<TargetHost> order = byDrawbacks(guest);
+    List<String> betterThan(String machine, Subject guest) {
+      List<Answer<Fit.Fits>> able = fitting(answers(guest, Terms.FAILOVER)).toList();
+      Optional<Fit.Fits> given =
+          able.stream()
+              .filter(it -> it.host().machine().equals(machine))
+              .map(Answer::fit)
+              .findFirst();
       return able.stream()
-          .filter(host -> given.isEmpty() || order.compare(host, given.get()) < 0)
-          .map(host -> host.offer.machine())
+          .filter(it -> given.isEmpty() || Fit.Fits.BEST_FIRST.compare(it.fit(), given.get()) < 0)
+          .map(it -> it.host().machine())
           .toList();
-    }
-
-    private List<TargetHost> othersFor(GuestRecord guest) {
-      return othersThan.computeIfAbsent(
-          guest.run().machine(),
-          own -> hosts.stream().filter(host -> !host.offer.machine().equals(own)).toList());
-    }
-
-    private Comparator<TargetHost> bestFirst(GuestRecord guest) {
-      String home = Home.nameOf(guest, facts.policyOf(guest));
-      return byDrawbacks(guest)
-          .thenComparing(host -> !host.offer.host().equalsIgnoreCase(home))
-          .thenComparingLong(host -> -host.room.memory());
-    }
-
-    private Comparator<TargetHost> byDrawbacks(GuestRecord guest) {
-      String group = facts.policyOf(guest).rules().apart();
-      return Comparator.comparing(
-          host ->
-              new Drawbacks(
-                  host.doubt(guest).isPresent(),
-                  host.offer.verdicts().deadLink(guest).isPresent(),
-                  isFlapping(host.offer),
-                  groupMembersOn(host, group)),
-          Drawbacks.LEAST_FIRST);
-    }
-
-    private int groupMembersOn(TargetHost host, String group) {
-      return group.isEmpty() ? 0 : groups.getOrDefault(new Group(group, host.offer.machine()), 0);
     }
   }
 
   /** Combines the obstacles of several hosts into one: {@code on kvm2, kvm3: ...; on kvm4: ...}. */
-  private static FailoverObstacle summary(
-      List<TargetHost> hosts, Function<TargetHost, Optional<FailoverObstacle>> obstacleOf) {
+  private static FailoverObstacle summary(List<Answer<Fit>> answers) {
     Map<FailoverObstacle, List<String>> names = new LinkedHashMap<>();
-    for (TargetHost host : hosts) {
-      obstacleOf
-          .apply(host)
+    for (Answer<Fit> answer : answers) {
+      answer
+          .fit()
+          .obstacle()
           .ifPresent(
-              it -> names.computeIfAbsent(it, _ -> new ArrayList<>()).add(host.offer.host()));
+              it -> names.computeIfAbsent(it, _ -> new ArrayList<>()).add(answer.host().host()));
     }
     String cause =
         names.entrySet().stream()

@@ -745,7 +745,8 @@ public final class GuestStore implements GuestRecords {
         new MemoryCapacity(
             offer.get("total_room", Long::parseLong),
             offer.get("room", Long::parseLong),
-            offer.all("huge_pages", HugePages::parse)),
+            offer.all("huge_pages", HugePages::parse),
+            offer.find("unrecorded_memory", Long::parseLong).orElse(0L)),
         offer.get("fences", Boolean::parseBoolean),
         Verdicts.in(offer),
         offer.all("keys"),
@@ -762,6 +763,7 @@ public final class GuestStore implements GuestRecords {
             .put("host", offer.host())
             .put("member", RecordFormat.text(offer.member()))
             .put("at", offer.at())
+            .put("unrecorded_memory", offer.room().unrecorded())
             .put("total_room", offer.room().total())
             .put("room", offer.room().memory())
             .putAll("huge_pages", offer.room().hugePages().stream().map(HugePages::text).toList())

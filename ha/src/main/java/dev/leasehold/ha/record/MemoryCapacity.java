@@ -12,11 +12,17 @@ import java.util.Optional;
  * @param total the MiB for all guests together
  * @param memory the MiB that are left for further guests; negative if the host has too many
  * @param hugePages the free huge pages of each size
+ * @param unrecorded the MiB of the host's guests that have no record, such as its local guests
  */
-public record MemoryCapacity(long total, long memory, List<HugePages> hugePages) {
+public record MemoryCapacity(long total, long memory, List<HugePages> hugePages, long unrecorded) {
   /** Copies the list. */
   public MemoryCapacity {
     hugePages = List.copyOf(hugePages);
+  }
+
+  /** Creates the capacity of a host on which all guests have records. */
+  public MemoryCapacity(long total, long memory, List<HugePages> hugePages) {
+    this(total, memory, hugePages, 0);
   }
 
   /** Creates the capacity of a host that has no guests. */
@@ -43,7 +49,18 @@ public record MemoryCapacity(long total, long memory, List<HugePages> hugePages)
 
   /** Returns this capacity with other free huge pages. */
   public MemoryCapacity with(List<HugePages> free) {
-    return new MemoryCapacity(total, memory, free);
+    return new MemoryCapacity(total, memory, free, unrecorded);
+  }
+
+  /** Returns this capacity with another value of {@link #unrecorded}. */
+  public MemoryCapacity withUnrecorded(long mib) {
+    return new MemoryCapacity(total, memory, hugePages, mib);
+  }
+
+  /** Whether a guest fits. */
+  public boolean holds(long guestMemory, Optional<HugePages> guestPages) {
+    return guestMemory <= Math.max(0, memory)
+        && guestPages.filter(pages -> pages.count() > free(pages.sizeKiB())).isEmpty();
   }
 
   /** Says what this room lacks for a guest; empty if the guest fits. */
@@ -76,6 +93,6 @@ public record MemoryCapacity(long total, long memory, List<HugePages> hugePages)
   public MemoryCapacity less(long guestMemory, Optional<HugePages> guestPages) {
     List<HugePages> left =
         hugePages.stream().map(free -> guestPages.map(free::less).orElse(free)).toList();
-    return new MemoryCapacity(total, memory - guestMemory, left);
+    return new MemoryCapacity(total, memory - guestMemory, left, unrecorded);
   }
 }

@@ -43,6 +43,7 @@ public record MoveCause(Code code, List<String> details, Optional<MoveCause> nex
             + " on another host"),
     /** The detail is the placement's summary of the obstacles that the hosts have published. */
     NO_TARGET("%s"),
+    /** Only a daemon of version 0.6 gives this cause. */
     NO_ROOM(
         "it needs %s MiB, and no other host has that much free; make room, or raise"
             + " memory_overcommit"),
@@ -62,6 +63,8 @@ public record MoveCause(Code code, List<String> details, Optional<MoveCause> nex
             + " record of the guest"),
     PEER_MEMORY("QEMU does not migrate a guest whose <shmem> device lacks role='master'"),
     MEDIUM_MISSING("host %s lacks a CD that is in its drive"),
+    /** The detail is the placement's summary of why the hosts cannot continue the guest's run. */
+    ONLY_COLD("it cannot migrate live: %s"),
     TARGET_DRAINED("host %s is being drained too"),
     /** The second detail is the error of libvirt or of the system. */
     MIGRATION_FAILED("the migration to %s failed: %s"),

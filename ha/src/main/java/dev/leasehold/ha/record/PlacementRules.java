@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.record;
 
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
-import java.util.ArrayList;
-import dev.leasehold.cluster.state.DamagedRecordException;
 import java.nio.charset.StandardCharsets;
-import dev.leasehold.cluster.state.Fields;
-import java.util.Optional;
-import java.util.Locale;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+
 /**
  * A site's rules on where a guest may run, or on which guests a host takes. They are part of a
  * {@link Policy}. They name hosts by their names, and so outlive a reinstallation. Immutable.
@@ -31,7 +32,9 @@ public record PlacementRules(List<String> only, String together, String apart, b
     only = only.stream().distinct().sorted().toList();
   }
 
-  /** Returns the name of the policy with a host's rules. Its other policy ends with its machine id. */
+  /**
+   * Returns the name of the policy with a host's rules. Its other policy ends with its machine id.
+   */
   public static String subjectOf(String host) {
     return HOST_PREFIX + URLEncoder.encode(host.toLowerCase(Locale.ROOT), StandardCharsets.UTF_8);
   }
@@ -39,7 +42,8 @@ public record PlacementRules(List<String> only, String together, String apart, b
   /** Returns the host whose rules a policy has; empty for the policy of a guest or a machine. */
   public static Optional<String> hostOf(String subject) {
     return subject.startsWith(HOST_PREFIX)
-        ? Optional.of(URLDecoder.decode(subject.substring(HOST_PREFIX.length()), StandardCharsets.UTF_8))
+        ? Optional.of(
+            URLDecoder.decode(subject.substring(HOST_PREFIX.length()), StandardCharsets.UTF_8))
         : Optional.empty();
   }
 

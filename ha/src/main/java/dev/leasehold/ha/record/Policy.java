@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.record;
 
-import java.util.function.UnaryOperator;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
@@ -9,6 +8,7 @@ import dev.leasehold.cluster.state.StoredTime;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.UnaryOperator;
 
 /**
  * What an administrator has decided about the failover of one guest or one host. Only commands
@@ -87,8 +87,7 @@ public record Policy(
   }
 
   Fields fields() {
-    Fields fields =
-        new Fields().put("until", pausedUntil).put("drained", drained);
+    Fields fields = new Fields().put("until", pausedUntil).put("drained", drained);
     rules.putInto(fields);
     ha.ifPresent(choice -> fields.put("ha", choice));
     home.ifPresent(it -> fields.put("home", it.host()).put("home_id", it.id()));

@@ -70,7 +70,7 @@ public record Request(
     RESTART,
     /** The guest is sent home. Nobody has chosen it for this move, so no risk is taken for it. */
     HOME,
-        /** The guest may go to a host on which it breaks a rule to stay together or apart. */
+    /** The guest may go to a host on which it breaks a rule to stay together or apart. */
     IGNORE_RULES,
     /** A stop destroys the guest. */
     FORCE,

@@ -49,6 +49,7 @@ public final class Verdicts {
    *     host
    * @param isArriving whether the guest is migrating to this host, whose offer therefore lacks the
    *     memory of that guest already
+   * @param liveObstacle why the guest's present run cannot migrate to this host
    */
   public record StartVerdict(
       long fingerprint,
@@ -56,7 +57,26 @@ public final class Verdicts {
       Optional<HugePages> hugePages,
       boolean ejects,
       Optional<String> deadLink,
-      boolean isArriving) {
+      boolean isArriving,
+      Optional<FailoverObstacle> liveObstacle) {
+
+    /** Creates a verdict that has nothing against a migration in particular. */
+    public StartVerdict(
+        long fingerprint,
+        Optional<FailoverObstacle> obstacle,
+        Optional<HugePages> hugePages,
+        boolean ejects,
+        Optional<String> deadLink,
+        boolean isArriving) {
+      this(fingerprint, obstacle, hugePages, ejects, deadLink, isArriving, Optional.empty());
+    }
+
+    /** Returns this verdict with another value of {@link #liveObstacle}. */
+    public StartVerdict withLiveObstacle(Optional<FailoverObstacle> found) {
+      return new StartVerdict(
+          fingerprint, obstacle, hugePages, ejects, deadLink, isArriving, found);
+    }
+
     /** Returns the verdict on a guest that has no huge pages. */
     public static StartVerdict on(GuestRecord guest, Optional<FailoverObstacle> obstacle) {
       return new StartVerdict(
@@ -71,12 +91,14 @@ public final class Verdicts {
 
     /** Returns this verdict with another value of {@link #ejects}. */
     public StartVerdict ejecting(boolean ejects) {
-      return new StartVerdict(fingerprint, obstacle, hugePages, ejects, deadLink, isArriving);
+      return new StartVerdict(
+          fingerprint, obstacle, hugePages, ejects, deadLink, isArriving, liveObstacle);
     }
 
     /** Returns this verdict with another value of {@link #deadLink}. */
     public StartVerdict withDeadLink(Optional<String> link) {
-      return new StartVerdict(fingerprint, obstacle, hugePages, ejects, link, isArriving);
+      return new StartVerdict(
+          fingerprint, obstacle, hugePages, ejects, link, isArriving, liveObstacle);
     }
   }
 
@@ -84,6 +106,7 @@ public final class Verdicts {
   private final long[] checked;
 
   private final Map<Long, FailoverObstacle> obstacles;
+  private final Map<Long, FailoverObstacle> liveObstacles;
   private final Map<Long, HugePages> hugePages;
   private final Map<Long, String> deadLinks;
 
@@ -96,12 +119,14 @@ public final class Verdicts {
   private Verdicts(
       long[] checked,
       Map<Long, FailoverObstacle> obstacles,
+      Map<Long, FailoverObstacle> liveObstacles,
       Map<Long, HugePages> hugePages,
       Map<Long, String> deadLinks,
       long[] ejecting,
       long[] arriving) {
     this.checked = checked;
     this.obstacles = obstacles;
+    this.liveObstacles = liveObstacles;
     this.hugePages = hugePages;
     this.deadLinks = deadLinks;
     this.ejecting = ejecting;
@@ -114,16 +139,19 @@ public final class Verdicts {
   /** Collects the verdicts on single guests. */
   public static Verdicts of(Collection<StartVerdict> all) {
     Map<Long, FailoverObstacle> obstacles = new LinkedHashMap<>();
+    Map<Long, FailoverObstacle> liveObstacles = new LinkedHashMap<>();
     Map<Long, HugePages> hugePages = new LinkedHashMap<>();
     Map<Long, String> deadLinks = new LinkedHashMap<>();
     for (StartVerdict verdict : all) {
       verdict.deadLink().ifPresent(link -> deadLinks.put(verdict.fingerprint(), link));
       verdict.obstacle().ifPresent(obstacle -> obstacles.put(verdict.fingerprint(), obstacle));
+      verdict.liveObstacle().ifPresent(it -> liveObstacles.put(verdict.fingerprint(), it));
       verdict.hugePages().ifPresent(pages -> hugePages.put(verdict.fingerprint(), pages));
     }
     return new Verdicts(
         all.stream().mapToLong(StartVerdict::fingerprint).toArray(),
         obstacles,
+        liveObstacles,
         hugePages,
         deadLinks,
         all.stream().filter(StartVerdict::ejects).mapToLong(StartVerdict::fingerprint).toArray(),
@@ -170,6 +198,11 @@ public final class Verdicts {
             .filter(FailoverObstacle::isDoubt);
   }
 
+  /** Says why the guest cannot migrate to the host, even if it could start there. */
+  public Optional<FailoverObstacle> liveObstacle(GuestRecord guest) {
+    return Optional.ofNullable(liveObstacles.get(fingerprintOf(guest)));
+  }
+
   /** Whether the host would start the guest without one of its CDs. */
   public boolean ejects(GuestRecord guest) {
     return Arrays.binarySearch(ejecting, fingerprintOf(guest)) >= 0;
@@ -197,8 +230,7 @@ public final class Verdicts {
     return Optional.ofNullable(hugePages.get(fingerprintOf(guest)));
   }
 
-  /** Adds these verdicts to the fields of an offer. */
-  public void putInto(Fields offer) {
+  private static List<Fields> itemsOf(Map<Long, FailoverObstacle> obstacles) {
     Map<FailoverObstacle, List<Long>> guests = new LinkedHashMap<>();
     obstacles.forEach(
         (guest, obstacle) -> {
@@ -216,13 +248,19 @@ public final class Verdicts {
                     .put("remedy", shortened(obstacle.remedy()))
                     .putAll("doubt", obstacle.isDoubt() ? List.of(true) : List.of())
                     .put("guests", encode(all.stream().mapToLong(Long::longValue).toArray()))));
+    return found;
+  }
+
+  /** Adds these verdicts to the fields of an offer. */
+  public void putInto(Fields offer) {
     List<Fields> takers = new ArrayList<>();
     hugePages.forEach(
         (guest, pages) -> takers.add(new Fields().put("guest", guest).put("pages", pages.text())));
     offer
         .put("checked", encode(checked))
         .put("ejecting", encode(ejecting))
-        .putItems("obstacle", found)
+        .putItems("obstacle", itemsOf(obstacles))
+        .putItems("live_obstacle", itemsOf(liveObstacles))
         .putItems("takes", takers)
         .putItems("no_carrier", deadLinks().stream().map(this::guestsOn).toList());
     if (arriving.length > 0) {
@@ -243,10 +281,10 @@ public final class Verdicts {
     return text.length() <= MAX_TEXT_LENGTH ? text : text.substring(0, MAX_TEXT_LENGTH) + "...";
   }
 
-  /** Reads the verdicts of an offer. It may have none. */
-  public static Verdicts in(Fields offer) throws DamagedRecordException {
+  private static Map<Long, FailoverObstacle> obstaclesIn(Fields offer, String key)
+      throws DamagedRecordException {
     Map<Long, FailoverObstacle> obstacles = new HashMap<>();
-    for (Fields item : offer.items("obstacle")) {
+    for (Fields item : offer.items(key)) {
       boolean isDoubt = item.all("doubt").contains("true");
       FailoverObstacle obstacle =
           new FailoverObstacle(item.text("cause"), item.text("remedy"), isDoubt);
@@ -254,6 +292,11 @@ public final class Verdicts {
         obstacles.put(guest, obstacle);
       }
     }
+    return obstacles;
+  }
+
+  /** Reads the verdicts of an offer. It may have none. */
+  public static Verdicts in(Fields offer) throws DamagedRecordException {
     Map<Long, HugePages> hugePages = new HashMap<>();
     for (Fields item : offer.items("takes")) {
       hugePages.put(item.get("guest", Long::parseLong), item.get("pages", HugePages::parse));
@@ -266,7 +309,8 @@ public final class Verdicts {
     }
     return new Verdicts(
         offer.find("checked", Verdicts::decode).orElse(new long[0]),
-        obstacles,
+        obstaclesIn(offer, "obstacle"),
+        obstaclesIn(offer, "live_obstacle"),
         hugePages,
         deadLinks,
         offer.find("ejecting", Verdicts::decode).orElse(new long[0]),
@@ -298,6 +342,7 @@ public final class Verdicts {
         && Arrays.equals(ejecting, that.ejecting)
         && Arrays.equals(arriving, that.arriving)
         && obstacles.equals(that.obstacles)
+        && liveObstacles.equals(that.liveObstacles)
         && hugePages.equals(that.hugePages)
         && deadLinks.equals(that.deadLinks);
   }

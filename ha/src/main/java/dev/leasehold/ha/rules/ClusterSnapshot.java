@@ -4,6 +4,8 @@ package dev.leasehold.ha.rules;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.ha.placement.BrokenRules;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.FailoverForecast;
 import dev.leasehold.ha.placement.Placement;
@@ -43,6 +45,8 @@ public record ClusterSnapshot(
     private final FailoverFacts facts;
     private Optional<FailoverForecast> made = Optional.empty();
 
+    private Optional<List<Problem>> brokenRules = Optional.empty();
+
     /** Computes nothing yet. */
     public Forecast(FailoverFacts facts) {
       this.facts = facts;
@@ -56,6 +60,12 @@ public record ClusterSnapshot(
     /** Returns where each running HA guest would fail over to, or why it would not. */
     public Collection<Placement.Choice> choices() {
       return forecast().choices();
+    }
+
+    /** Returns the problems of {@link BrokenRules}. */
+    public synchronized List<Problem> brokenRules() {
+      brokenRules = brokenRules.or(() -> Optional.of(BrokenRules.of(facts)));
+      return brokenRules.orElseThrow();
     }
 
     /** Whether another host is known to be able to start this running guest. */

@@ -88,6 +88,7 @@ public enum GuestReason {
   HOST_UNFIT("it cannot be started on host %s: %s"),
   START_FAILED("it cannot be started on host %s: %s"),
   HOST_DRAINED("this host is drained; to let it take guests: leasehold drain --end"),
+  FORBIDDEN_HERE("host %s may not start it: %s"),
   FAILOVER_PAUSED("its failover is paused until %s"),
   RECORD_UNFIT("%s; " + StartAdvice.CHOOSE_IMAGES),
   DISKS_CHANGING(

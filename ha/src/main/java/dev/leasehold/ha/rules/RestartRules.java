@@ -42,8 +42,10 @@ import static dev.leasehold.ha.rules.GuestState.WAITING_FOR_HOST;
 
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.ha.placement.Breach;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.FailoverPlan;
+import dev.leasehold.ha.placement.RuleBook;
 import dev.leasehold.ha.placement.Veto;
 import dev.leasehold.ha.record.CountedRestart;
 import dev.leasehold.ha.record.GuestRecord;
@@ -84,7 +86,8 @@ public final class RestartRules {
   private static final Duration TURN = Duration.ofSeconds(30);
 
   /** The obstacles that keep only this host from starting a guest. */
-  private static final Set<GuestReason> ONLY_HERE = Set.of(NO_ROOM, HOST_DRAINED, HOST_UNFIT);
+  private static final Set<GuestReason> ONLY_HERE =
+      Set.of(NO_ROOM, HOST_DRAINED, HOST_UNFIT, GuestReason.FORBIDDEN_HERE);
 
   /**
    * How long other hosts get to start a guest that this host cannot start, before this host reports
@@ -310,9 +313,19 @@ public final class RestartRules {
     return Veto.of(record, fenced, now).isEmpty()
         && !policies.isHaOff(record)
         && !policies.ofThisHost().drained()
+        && forbiddenHere(view, record, policies).isEmpty()
         && view.host().obstacle().isEmpty()
         && record.guest().memory() <= Math.max(0, view.turn().room())
         && found.filter(it -> !it.leases().isStillHeld()).isEmpty();
+  }
+
+  private static Optional<Breach> forbiddenHere(
+      GuestView view, GuestRecord record, Examination.Policies policies) {
+    return RuleBook.forbids(
+        record,
+        policies.ofGuest(),
+        view.host().settings().name(),
+        view.cluster().orElseThrow().facts());
   }
 
   /** Whether a decision keeps a lost guest down for a reason that the other hosts have too. */
@@ -496,6 +509,11 @@ public final class RestartRules {
               here,
               "a guest with its UUID has a process here; if that is a suspended old copy, run on"
                   + " host %s: %s".formatted(here, OldCopy.command(record.guest().name()))));
+    }
+    Optional<Breach> forbidden = forbiddenHere(view, record, found.policies());
+    if (forbidden.isPresent()) {
+      return Optional.of(
+          blocked(GuestReason.FORBIDDEN_HERE, here, forbidden.get().obstacle().message()));
     }
     if (record.run().end() == End.HOST_SHUTDOWN
         && isSameHost()

@@ -8,6 +8,7 @@ import dev.leasehold.ha.placement.MovePlan;
 import dev.leasehold.ha.ports.GuestMoves;
 import dev.leasehold.ha.ports.GuestProcess;
 import dev.leasehold.ha.ports.Ports;
+import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.MoveCause;
 import dev.leasehold.ha.record.Request;
@@ -22,11 +23,14 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /**
  * Collects what a {@link MovePlan} depends on, and waits a while for obstacles that may vanish.
@@ -66,7 +70,9 @@ public record MovePlanner(
     while (true) {
       ClusterSnapshot snapshot = work.freshSnapshot();
       FailoverFacts facts = snapshot.liveFacts();
-      MovePlan plan = new MovePlan(choices(facts, target, failed), facts, promisedMemory());
+      MovePlan.Choices choices = choices(facts, target, failed);
+      MovePlan plan =
+          new MovePlan(choices, facts, promisedMemory(), leaving(guests, choices, facts));
       List<MovePlan.Step> steps = new ArrayList<>();
       for (GuestProcess guest : guests) {
         steps.add(stepOf(guest, plan, failure));
@@ -124,7 +130,53 @@ public record MovePlanner(
             .toList();
     List<String> unconnected =
         way == MovePlan.Way.COLD ? List.of() : unconnected(target.map(List::of).orElse(takers));
-    return new MovePlan.Choices(machine, target, failed, lostOn(facts), unconnected, way);
+    return new MovePlan.Choices(
+        machine,
+        target,
+        failed,
+        lostOn(facts),
+        unconnected,
+        way,
+        request.has(Request.Flag.IGNORE_RULES));
+  }
+
+  /**
+   * Returns the guests that a drain is going to take from this host, as far as they are to stay
+   * together with the planned guests. A group with a guest that cannot leave stays as a whole.
+   */
+  private List<GuestRecord> leaving(
+      List<GuestProcess> planned, MovePlan.Choices choices, FailoverFacts facts)
+      throws IOException {
+    if (request.kind() != Request.Kind.DRAIN) {
+      return List.of();
+    }
+    Set<String> groups = new HashSet<>();
+    planned.forEach(
+        it -> groups.add(facts.policyOf(it.guest().uuid().toString()).rules().together()));
+    groups.remove("");
+    Set<UUID> done =
+        neighbours.moves().stream()
+            .filter(it -> isOfThisRequest(it) && it.stage() == Stage.ENDED)
+            .map(Order::guest)
+            .collect(Collectors.toSet());
+    List<GuestRecord> leaving = new ArrayList<>();
+    for (GuestRecord record : facts.running()) {
+      Guest guest = new Guest(record.uuid(), record.guest().name(), record.run().pid());
+      if (groups.contains(facts.policyOf(record).rules().together())
+          && ports.ranHere(record)
+          && record.wish().isEmpty()
+          && !done.contains(record.uuid())
+          && !ports.daemon().lacksDisks(guest.name())) {
+        examine(guest);
+        if (moves()
+            .mobility(guest)
+            .filter(it -> MovePlan.mayLeave(record, it, choices.way()))
+            .isPresent()) {
+          leaving.add(record);
+        }
+      }
+    }
+    return leaving;
   }
 
   /**

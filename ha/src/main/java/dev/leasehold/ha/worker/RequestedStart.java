@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.worker;
 
+import dev.leasehold.ha.placement.Breach;
+import dev.leasehold.ha.placement.RuleBook;
+import dev.leasehold.ha.placement.Subject;
 import dev.leasehold.ha.ports.GuestMoves;
 import dev.leasehold.ha.ports.Ports;
 import dev.leasehold.ha.record.Definition;
@@ -136,6 +139,14 @@ final class RequestedStart {
     }
     if (!record.hasRun() && unfit.isPresent()) {
       return unfit.map(it -> it.message() + "; start it with virsh on the right host");
+    }
+    boolean keepsGroups = starts && !errand.has(Request.Flag.IGNORE_RULES);
+    Optional<Breach> breach =
+        new RuleBook(snapshot.liveFacts())
+            .breach(Subject.of(record), errand.here(), ports.machine())
+            .filter(it -> it.isStrict() || keepsGroups);
+    if (breach.isPresent()) {
+      return Optional.of(breach.get().obstacle().message());
     }
     return starts ? obstacleOfHost(snapshot) : Optional.empty();
   }

@@ -47,7 +47,14 @@ class FailoverForecastTest {
   }
 
   private void offers(int host, long room, Map<String, String> obstacles) {
-    offers.add(SampleOffers.of(host, room, records, obstacles));
+    long used =
+        records.stream()
+            .filter(it -> it.run().member().hostId() == host)
+            .mapToLong(it -> it.guest().memory())
+            .sum();
+    offers.add(
+        SampleOffers.of(host, room, records, obstacles)
+            .withRoom(new MemoryCapacity(room + used, room, List.of())));
   }
 
   private void offer(long... rooms) {
@@ -58,7 +65,9 @@ class FailoverForecastTest {
 
   private void keepApart(String... names) {
     for (String name : names) {
-      policies.put(SampleRecords.uuid(name).toString(), Policy.DEFAULT.withRules(rules -> rules.withApart("db")));
+      policies.put(
+          SampleRecords.uuid(name).toString(),
+          Policy.DEFAULT.withRules(rules -> rules.withApart("db")));
     }
   }
 
@@ -174,7 +183,11 @@ class FailoverForecastTest {
   }
 
   private String hostToStart(GuestRecord guest) {
-    return new Placement(facts()).forStart(guest).target().orElseThrow().host();
+    return new Placement(facts())
+        .choose(guest, new Terms(Terms.Way.START, false, false), _ -> true)
+        .target()
+        .orElseThrow()
+        .host();
   }
 
   @Test
@@ -265,9 +278,8 @@ class FailoverForecastTest {
     assertThat(placed()).containsExactly("db1 kvm3", "db2 kvm4", "db3 kvm2");
     assertThat(check())
         .contains(
-            "OK guest db3 on kvm1 would fail over to kvm2, although that host has another guest of"
-                + " the group db",
-            "WARNING guests db1, db2, db3 of the group db share the host kvm1");
+            "OK guest db3 on kvm1 would fail over to kvm2, although the group db keeps it apart"
+                + " from guest db0");
   }
 
   @Test

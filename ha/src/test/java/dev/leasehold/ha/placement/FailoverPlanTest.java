@@ -4,6 +4,7 @@ package dev.leasehold.ha.placement;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.ha.placement.Placement.Choice;
+import dev.leasehold.ha.record.CountedRestart;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.MemoryCapacity;
@@ -11,6 +12,7 @@ import dev.leasehold.ha.record.SampleOffers;
 import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.lease.Member;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -72,7 +74,10 @@ class FailoverPlanTest {
         records, offers, Map.of(), it -> it.hostId() != 1, _ -> 0, SampleRecords.THEN);
   }
 
-  /** Each host plans anew before each start, and publishes its room only now and then. */
+  /**
+   * Each host plans anew before each start, begins its starts in any order, and publishes its room
+   * only now and then.
+   */
   private static final class Race {
     private final Random random;
     private final List<GuestRecord> lost = new ArrayList<>();
@@ -109,9 +114,10 @@ class FailoverPlanTest {
         int index = random.nextInt(offers.size());
         Offer offer = offers.get(index);
         FailoverPlan plan = new FailoverPlan(factsOf(records, offers), lost, offer.machine());
+        Collections.shuffle(lost, random);
         Optional<GuestRecord> next =
             lost.stream()
-                .filter(it -> it.guest().memory() <= rooms[index])
+                .filter(it -> !it.hasRestartAttempt() && it.guest().memory() <= rooms[index])
                 .filter(it -> offer.verdicts().obstacle(it).isEmpty())
                 .filter(it -> plan.precedence(it).isEmpty())
                 .filter(it -> !plan.takesReservedRoom(it, rooms[index], _ -> true))
@@ -120,8 +126,12 @@ class FailoverPlanTest {
           GuestRecord guest = next.get();
           hosts.put(guest.guest().name(), offer.host());
           rooms[index] -= guest.guest().memory();
+          GuestRecord started = started(guest, index + 2);
+          records.set(records.indexOf(guest), started);
           lost.remove(guest);
-          records.set(records.indexOf(guest), started(guest, index + 2));
+          if (started.hasRestartAttempt()) {
+            lost.add(started);
+          }
         }
         if (random.nextInt(4) == 0) {
           MemoryCapacity left = new MemoryCapacity(offer.room().total(), rooms[index], List.of());
@@ -133,9 +143,21 @@ class FailoverPlanTest {
 
     /** Returns the record of a guest that runs on a host, or whose start there is under way. */
     private GuestRecord started(GuestRecord guest, int host) {
+      List<CountedRestart> restarts =
+          List.of(new CountedRestart(SampleRecords.THEN, CountedRestart.Death.of(guest.run())));
+      GuestRecord run = SampleRecords.on(host, true, guest);
       return random.nextBoolean()
-          ? SampleRecords.on(host, true, guest)
-          : guest.attempted(guest.leases(), List.of(), Optional.of(new Member(host, 1)));
+          ? new GuestRecord(
+              run.guest(),
+              run.run(),
+              run.leases(),
+              restarts,
+              false,
+              Optional.empty(),
+              Optional.empty(),
+              run.home(),
+              run.wish())
+          : guest.attempted(guest.leases(), restarts, Optional.of(new Member(host, 1)));
     }
   }
 }

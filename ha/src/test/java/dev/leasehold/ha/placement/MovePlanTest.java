@@ -85,9 +85,10 @@ class MovePlanTest {
     List<Offer> offers = List.of(offer(1, 500), offer(2, 100), offer(3, 70));
     MovePlan plan =
         new MovePlan(
-            new MovePlan.Choices("m1", target, Set.of(), lostOn, unconnected, way),
+            new MovePlan.Choices("m1", target, Set.of(), lostOn, unconnected, way, false),
             new FailoverFacts(records, offers, policies, _ -> true, _ -> 0, SampleRecords.THEN),
-            promised);
+            promised,
+            List.of());
     List<String> steps = new ArrayList<>();
     for (Hosted it : guests) {
       Guest guest = new Guest(SampleRecords.uuid(it.name()), it.name(), 42);

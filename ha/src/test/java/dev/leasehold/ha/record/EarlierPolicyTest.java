@@ -17,6 +17,12 @@ class EarlierPolicyTest {
         new Fields().put("until", THEN).put("drained", true).put("apart", "dns").put("ha", false);
 
     assertThat(Policy.of(fields))
-        .isEqualTo(new Policy(THEN, Optional.of(false), true, PlacementRules.NONE.withApart("dns"), Optional.empty()));
+        .isEqualTo(
+            new Policy(
+                THEN,
+                Optional.of(false),
+                true,
+                PlacementRules.NONE.withApart("dns"),
+                Optional.empty()));
   }
 }
