@@ -2,8 +2,10 @@
 package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.ha.placement.Placement;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.PlacementRules;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Timing;
@@ -19,6 +21,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Predicate;
 
 /**
@@ -29,7 +32,9 @@ import java.util.function.Predicate;
  * storage, or stand still. Clocks differ by minutes, and writes of records land late. Then all
  * faults end, except that one host may stay dead.
  *
- * <p>With a negative seed, the storage is also slow from the first start of a guest to the end.
+ * <p>Every third seed has random placement rules, and begins with the death of a host that no other
+ * fault accompanies. With a negative seed, the storage is also slow from the first start of a guest
+ * to the end.
  */
 public final class FailoverRun implements World.Driver {
   private static final long MILLI = World.MILLI;
@@ -54,6 +59,7 @@ public final class FailoverRun implements World.Driver {
   private final boolean isSlow;
   private final boolean makesRequests;
   private final boolean definesFirst;
+  private final boolean hasRules;
   private final World world;
   private final Scheduler scheduler;
   private final List<FailoverHost> hosts;
@@ -80,6 +86,7 @@ public final class FailoverRun implements World.Driver {
     this.isSlow = seed < 0;
     this.makesRequests = seed % 4 == 0;
     this.definesFirst = seed % 10 == 4;
+    this.hasRules = seed % 3 == 2;
     this.timing = new Timing(dice.pick(List.of(10, 20)), dice.pick(List.of(30, 60)));
     RestartPolicy restarts =
         new RestartPolicy(
@@ -110,11 +117,11 @@ public final class FailoverRun implements World.Driver {
   // ---- the course of a run ----
 
   private void setUp() {
-    int hostCount = dice.pick(List.of(2, 2, 3, 3, 4));
+    int hostCount = dice.pick(hasRules ? List.of(3, 3, 4) : List.of(2, 2, 3, 3, 4));
     for (int id = 1; id <= hostCount; id++) {
       world.addHost("host" + id, dice.chance(0.75), dice.between(3, 9));
     }
-    int guestCount = 2 + dice.below(2 * hostCount - 1);
+    int guestCount = (hasRules ? 4 : 2) + dice.below(2 * hostCount - 1);
     for (int number = 1; number <= guestCount; number++) {
       int disks = 1 + dice.below(2);
       dice.skip(disks);
@@ -122,7 +129,10 @@ public final class FailoverRun implements World.Driver {
       definitions.put(
           guest, new SimDefinition(guest, guest.toString(), dice.pick(List.of(1, 1, 2)), ""));
       if (dice.chance(0.2)) {
-        world.records().change(guest.uuid().toString(), it -> it.withRules(rules -> rules.withApart("replicas")));
+        world
+            .records()
+            .change(
+                guest.uuid().toString(), it -> it.withRules(rules -> rules.withApart("replicas")));
       }
     }
     hosts.forEach(FailoverHost::boot);
@@ -136,13 +146,59 @@ public final class FailoverRun implements World.Driver {
         dice.pick(hosts).files().define(definitions.get(guest));
         dice.pick(hosts).files().define(definitions.get(guest));
       } else {
-        dice.pick(hosts).daemon().ifPresent(daemon -> startByHand(daemon, guest));
+        FailoverHost host = hasRules && dice.chance(0.4) ? hosts.getFirst() : dice.pick(hosts);
+        host.daemon().ifPresent(daemon -> startByHand(daemon, guest));
       }
     }
     pass(5);
+    if (hasRules) {
+      setRules();
+      failOverAsForecast();
+    }
     if (isSlow) {
       requireProgress();
     }
+  }
+
+  /** The rules may be broken from the start, and may contradict each other. */
+  private void setRules() {
+    for (Vm guest : guests) {
+      List<String> only =
+          dice.chance(0.3)
+              ? hosts.stream().filter(_ -> dice.chance(0.6)).map(FailoverHost::toString).toList()
+              : List.of();
+      PlacementRules rules =
+          new PlacementRules(
+              only,
+              dice.pick(List.of("", "", "", "shop", "shop", "lab")),
+              dice.pick(List.of("", "", "", "", "dns", "db")),
+              false);
+      world.records().change(guest.uuid().toString(), it -> it.withRules(_ -> rules));
+      scheduler.trace().line(scheduler.now(), 0, 0, () -> "== " + guest + " " + rules.phrases());
+    }
+    if (dice.chance(0.3)) {
+      FailoverHost host = dice.pick(hosts);
+      world.log(host, "leasehold ha --reserve " + host);
+      world
+          .records()
+          .change(
+              PlacementRules.subjectOf(host.toString()),
+              it -> it.withRules(rules -> rules.withReserved(true)));
+    }
+  }
+
+  private void failOverAsForecast() {
+    FailoverHost victim = hosts.getFirst();
+    pass(70); // A host that has just joined leaves guests to their own hosts.
+    hosts.forEach(it -> it.daemon().ifPresent(daemon -> daemon.controllers().offerSoon()));
+    pass(10);
+    List<Placement.Choice> forecast = world.rules().forecast(victim);
+    victim.traits().add(FailoverHost.Trait.STAYS_OFF);
+    victim.reset("power cut");
+    pass((int) timing.hostDead(0).toSeconds() + 4 * timing.ioTimeout() + 100);
+    world.rules().requireAsForecast(forecast);
+    victim.traits().remove(FailoverHost.Trait.STAYS_OFF);
+    victim.boot();
   }
 
   /** Writes take 50% to 90% of the io timeout, and in half of the runs reads do so too. */
@@ -172,7 +228,7 @@ public final class FailoverRun implements World.Driver {
 
   private boolean hasRoom(Vm guest, Predicate<FailoverHost> counts) {
     return hosts.stream()
-        .filter(counts)
+        .filter(counts.and(host -> world.rules().allows(guest, host)))
         .anyMatch(host -> host.room() >= definitions.get(guest).memory());
   }
 
@@ -346,7 +402,15 @@ public final class FailoverRun implements World.Driver {
     FailoverHost other = dice.pick(hosts);
     FailoverHost own = guest.running().map(Qemu::host).orElse(other);
     Set<Request.Flag> way =
-        dice.pick(List.of(Set.of(), Set.of(Request.Flag.COLD), Set.of(Request.Flag.RESTART)));
+        new TreeSet<>(
+            dice.pick(
+                List.of(
+                    Set.<Request.Flag>of(),
+                    Set.of(Request.Flag.COLD),
+                    Set.of(Request.Flag.RESTART))));
+    if (hasRules && dice.chance(0.5)) {
+      way.add(Request.Flag.IGNORE_RULES);
+    }
     Optional<String> target =
         Optional.of(other.toString()).filter(_ -> !other.equals(own) && dice.chance(0.3));
     if (dice.chance(0.5)) {

@@ -3,11 +3,13 @@ package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.ha.control.GuestScheduler;
+import dev.leasehold.ha.placement.Placement;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.Namesake;
+import dev.leasehold.ha.record.PlacementRules;
 import dev.leasehold.ha.record.Reply;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.rules.GuestReason;
@@ -34,7 +36,9 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -68,6 +72,7 @@ public final class Scenario implements World.Driver {
   private final Map<String, Deque<Long>> delays = new TreeMap<>();
 
   private boolean hasBooted;
+  private List<Placement.Choice> forecast = List.of();
 
   /**
    * What has become of a scenario.
@@ -190,6 +195,8 @@ public final class Scenario implements World.Driver {
                   number(rest, "reads").orElse(0L) * World.SECOND,
                   number(rest, "writes").orElse(0L) * World.SECOND);
       case "at" -> ambushes.put(rest.getFirst(), String.join(" ", rest.subList(1, rest.size())));
+      case "forecast" -> forecast(host(rest.getFirst()));
+      case "as-forecast" -> world.rules().requireAsForecast(forecast);
       case "mail" -> heard.addAll(world.messages().takeMail());
       case "exit-code" -> heard.add(exitCode());
       case "request-files" -> heard.add(commands.leftovers().toString());
@@ -244,12 +251,7 @@ public final class Scenario implements World.Driver {
     if (options.contains("no-ha")) {
       world.records().change(guest.uuid().toString(), it -> it.withHa(Optional.of(false)));
     }
-    value(options, "apart")
-        .ifPresent(
-            group ->
-                world
-                    .records()
-                    .change(guest.uuid().toString(), it -> it.withRules(rules -> rules.withApart(group))));
+    setRules(guest, options, "");
     value(options, "on")
         .map(this::host)
         .ifPresent(
@@ -267,6 +269,25 @@ public final class Scenario implements World.Driver {
               world.pass(AFTER_LINE);
             });
     heard.removeIf(line -> !line.contains("error"));
+  }
+
+  /** Sets those rules of a guest whose names, after a prefix, are among the options. */
+  private void setRules(Vm guest, List<String> options, String prefix) {
+    Function<String, Optional<String>> given =
+        rule -> value(options, prefix + rule).map(it -> it.equals("none") ? "" : it);
+    if (Stream.of("only", "together", "apart").anyMatch(it -> given.apply(it).isPresent())) {
+      UnaryOperator<PlacementRules> change =
+          old ->
+              new PlacementRules(
+                  given
+                      .apply("only")
+                      .map(it -> it.isEmpty() ? List.<String>of() : List.of(it.split(",")))
+                      .orElse(old.only()),
+                  given.apply("together").orElse(old.together()),
+                  given.apply("apart").orElse(old.apart()),
+                  false);
+      world.records().change(guest.uuid().toString(), it -> it.withRules(change));
+    }
   }
 
   private static String optionOf(Enum<?> trait) {
@@ -317,6 +338,18 @@ public final class Scenario implements World.Driver {
                               reason.isEmpty() ? "" : ": " + reason));
                 });
       }
+    }
+  }
+
+  private void forecast(FailoverHost host) {
+    forecast = world.rules().forecast(host);
+    for (Placement.Choice choice : forecast) {
+      heard.add(
+          choice.subject().name()
+              + choice
+                  .target()
+                  .map(it -> " would go to " + it.host())
+                  .orElseGet(() -> " would stay down: " + choice.obstacle().orElseThrow().cause()));
     }
   }
 
@@ -532,6 +565,12 @@ public final class Scenario implements World.Driver {
     String subject = guest.map(it -> it.uuid().toString()).orElse(host.machine());
     if (command.equals("fenced")) {
       host.daemon().orElseThrow().fence(host(operands.getFirst()));
+    } else if (operands.contains("--reserve")) {
+      records.change(
+          PlacementRules.subjectOf(operands.getLast()),
+          it -> it.withRules(rules -> rules.withReserved(true)));
+    } else if (command.equals("ha") && operands.get(1).startsWith("--")) {
+      setRules(guest.orElseThrow(), operands, "--");
     } else if (command.equals("ha")) {
       records.change(subject, it -> it.withHa(Optional.of(operands.getLast().equals("on"))));
     } else if (operands.contains("--pause")) {

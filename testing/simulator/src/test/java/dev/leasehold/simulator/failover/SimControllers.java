@@ -191,8 +191,8 @@ final class SimControllers implements Ports.DaemonPort {
     }
     if (me.isPresent() && (world.scheduler().now() >= offerAt || !me.equals(offeredAs))) {
       MemoryCapacity room =
-          MemoryCapacity.of(
-              world.settings().restarts(), host.memory(), scheduler.committedMemory());
+          MemoryCapacity.of(world.settings().restarts(), host.memory(), scheduler.committedMemory())
+              .withUnrecorded(scheduler.unrecordedMemory());
       records.offer(me.get(), room, agents, new Bulletin(published, PublishedGuests.NONE));
       offerAt = world.scheduler().now() + OFFER;
       offeredAs = me;

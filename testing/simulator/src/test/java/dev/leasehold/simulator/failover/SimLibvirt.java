@@ -22,6 +22,7 @@ import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.PublishedAlarms.Restart;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.ha.record.Wish;
@@ -724,6 +725,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     if (isRequested) {
       definition.guest().isToBeStarted();
     }
+    world.rules().isPlaced(definition.guest(), host);
     // A guest that comes back to its own host fits as it did before.
     boolean needsRoom = !lost.record().run().machine().equals(host.machine());
     if (host.files()
@@ -828,6 +830,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     Vm vm = world.guest(guest);
     boolean isRequested = world.commands().isOpen(Request.Kind.START, vm, host);
     if (isRequested) {
+      world.rules().isPlaced(vm, host);
       vm.commandBegins();
       vm.wishes().isBeingStarted();
     }

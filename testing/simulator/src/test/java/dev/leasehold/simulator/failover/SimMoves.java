@@ -14,6 +14,7 @@ import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.linux.ffi.ConnectionCalls.Connection;
 import dev.leasehold.ondisk.LeaseException;
 import java.io.IOException;
 import java.time.Duration;
@@ -195,6 +196,7 @@ final class SimMoves implements GuestMoves {
 
     void run() {
       Vm guest = source.guest();
+      world.rules().isPlaced(guest, target.host());
       source.setBeingSent(true);
       world.driver().reaches(Step.COPY, host, guest);
       for (int second = 0;

@@ -103,6 +103,7 @@ final class World implements AutoCloseable {
   private final Share records = new Share(this);
   private final SimCommands commands = new SimCommands(this);
   private final MessageCheck messages = new MessageCheck(this);
+  private final RuleCheck rules = new RuleCheck(this);
   private final List<FailoverHost> hosts = new ArrayList<>();
   private final List<Vm> guests = new ArrayList<>();
   private final Map<String, Integer> counts = new TreeMap<>();
@@ -198,6 +199,10 @@ final class World implements AutoCloseable {
 
   SimCommands commands() {
     return commands;
+  }
+
+  RuleCheck rules() {
+    return rules;
   }
 
   MessageCheck messages() {
