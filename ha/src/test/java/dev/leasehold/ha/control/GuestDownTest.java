@@ -46,11 +46,11 @@ class GuestDownTest {
   }
 
   @Test
-  void aHaltedOrFailedGuestIsDownOnlyIfItHasHa() {
+  void aFailedGuestIsDownAndAHaltedOneOnlyIfItHasHa() {
     for (boolean hasHa : new boolean[] {true, false}) {
       assertThat(isDown(GuestState.UNKNOWN, GuestReason.CRASH_UNRECORDED, hasHa)).isEqualTo(hasHa);
       assertThat(isDown(GuestState.PAUSED, GuestReason.HALTED, hasHa)).isEqualTo(hasHa);
-      assertThat(isDown(GuestState.FAILED, GuestReason.LOST_WITHOUT_HA, hasHa)).isEqualTo(hasHa);
+      assertThat(isDown(GuestState.FAILED, GuestReason.LOST_WITHOUT_HA, hasHa)).isTrue();
     }
   }
 
