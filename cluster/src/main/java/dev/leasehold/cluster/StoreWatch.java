@@ -241,4 +241,11 @@ public final class StoreWatch {
       throw new IOException("a lease of it cannot be read: " + e.detail(), e);
     }
   }
+
+  /**
+   * Returns the time between two renewals, at each of which this host reads the other heartbeats.
+   */
+  public Duration renewalInterval() {
+    return new Timing(ioTimeout, Timing.DEFAULT.watchdogFire()).renewal();
+  }
 }

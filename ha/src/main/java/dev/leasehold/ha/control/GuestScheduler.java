@@ -250,7 +250,8 @@ public final class GuestScheduler {
         ports.starts().hasLibvirtAnswered(),
         ports.cluster().doubtsHeartbeats(),
         ports.daemon().losses(),
-        ports.cluster().extended(Duration.ZERO, Work.TRANSFERS_IN_STEP));
+        ports.cluster().extended(Duration.ZERO, Work.TRANSFERS_IN_STEP),
+        ports.cluster().renewalInterval());
   }
 
   // ---- the two tasks ----

@@ -53,6 +53,7 @@ public record GuestView(
    * @param doubtsHeartbeats whether an outage of the storage may explain a missing heartbeat
    * @param losses the lockspaces that this host has lost
    * @param storageDelay by how much slow storage extends the time limits of orders
+   * @param renewalInterval the time between two renewals of this host
    */
   public record Host(
       Ports.Settings settings,
@@ -66,7 +67,8 @@ public record GuestView(
       boolean hasLibvirtAnswered,
       boolean doubtsHeartbeats,
       List<StoreLoss> losses,
-      Duration storageDelay) {
+      Duration storageDelay,
+      Duration renewalInterval) {
 
     /**
      * Whether an examination is too old to decide a start. Its age counts from its end, because on

@@ -80,10 +80,10 @@ public final class RestartRules {
   private static final Duration DESTINATION_FIRST = Duration.ofMinutes(3);
 
   /**
-   * How long one turn of a {@link FailoverPlan.Precedence} lasts. The hosts see the end of a lease
-   * up to two io timeouts apart.
+   * By this much one turn of a {@link FailoverPlan.Precedence} is longer than a renewal interval,
+   * which is how far apart the hosts may see the end of a lease.
    */
-  private static final Duration TURN = Duration.ofSeconds(30);
+  private static final Duration TURN_MARGIN = Duration.ofSeconds(10);
 
   /** The obstacles that keep only this host from starting a guest. */
   private static final Set<GuestReason> ONLY_HERE =
@@ -615,9 +615,10 @@ public final class RestartRules {
   /** Leaves a guest to the host that the placement has chosen, but only for a while. */
   private Optional<Decision> forTarget() {
     long since = downtime.leftSince().orElse(host.nanos());
+    Duration turn = host.renewalInterval().plus(TURN_MARGIN);
     return view.turn()
         .precedence()
-        .filter(it -> !host.isOver(since, TURN.multipliedBy(it.turns())))
+        .filter(it -> !host.isOver(since, turn.multipliedBy(it.turns())))
         .filter(_ -> isPlaced() && (!view.isFromThisMachine(record) || view.turn().shunsOwnHost()))
         .map(it -> waiting(LEFT_TO_HOST, it.host()))
         .map(left -> left.during(left.downtime().orElseThrow().leftAt(host.nanos())));

@@ -423,7 +423,8 @@ class GuestMachineTest {
             true,
             doubtsHeartbeats,
             losses,
-            Duration.ZERO);
+            Duration.ZERO,
+            Duration.ofSeconds(20));
     FailoverFacts facts =
         new FailoverFacts(
             List.of(record), offers, Map.of(), it -> !hosts.liveness(it).isGone(), HA::rank, now);

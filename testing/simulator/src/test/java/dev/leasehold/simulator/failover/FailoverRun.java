@@ -570,6 +570,15 @@ public final class FailoverRun implements World.Driver {
   }
 
   private Optional<String> excuse(Vm guest) {
+    // Without a watchdog, only the guest's own host knows that the guest has ended.
+    if (guest
+            .lastRun()
+            .map(Qemu::host)
+            .filter(it -> !it.hasWatchdog() && !world.rules().allows(guest, it))
+            .isPresent()
+        && guest.stored().filter(it -> it.run().end() == End.NONE).isPresent()) {
+      return Optional.of("forbidden on its host, which has no watchdog");
+    }
     boolean hasRoom = hasRoom(guest, host -> !host.isPermanentlyDead());
     return guest.excuse().or(() -> hasRoom ? Optional.empty() : Optional.of("no room"));
   }

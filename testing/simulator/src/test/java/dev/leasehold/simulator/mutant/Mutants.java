@@ -141,6 +141,24 @@ final class Mutants {
                 "if (cluster.isPresent()) report.covered(")
             .inScenario("failover/the-whole-cluster-loses-its-power.txt")
             .causing("false-green"),
+        Mutant.of("rules: a host restarts a guest that the plan has left down")
+            .patch("ha", "rules.RestartRules", "if (forbidden.isPresent())", "if (false)")
+            .inScenario("rules/only-holds-in-a-failover.txt")
+            .causing("forbidden-host"),
+        Mutant.of("rules: a person can override a strict rule")
+            .patch(
+                "ha", "placement.Placement", "breach.filter(Breach::isStrict).isPresent()", "false")
+            .inScenario("rules/only-holds-in-a-move.txt")
+            .causing("forbidden-host"),
+        Mutant.of("rules: a start that overtakes another one changes the plan")
+            .patch(
+                "ha",
+                "placement.FailoverPlan",
+                "newRound(leaving, ahead)",
+                "newRound(leaving, List.of())")
+            .patch("ha", "placement.FailoverPlan", "round.pass(early.remove());", "early.remove();")
+            .inScenario("placement/starts-overtake-each-other.txt")
+            .causing("not-as-forecast"),
         Mutant.of("messages: a restart is dated too early")
             .patch(
                 "daemon",
