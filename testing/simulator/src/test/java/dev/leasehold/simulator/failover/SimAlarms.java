@@ -39,6 +39,7 @@ final class SimAlarms {
   private final ClusterOverview overview;
   private final HeadlineCheck headline;
   private long dueAt;
+  private boolean wasMember;
 
   SimAlarms(
       World world,
@@ -90,12 +91,13 @@ final class SimAlarms {
 
   /** Polls the problems if that is due, and has the headline and the messages checked. */
   void poll() {
-    if (world.scheduler().now() < dueAt) {
+    boolean isDue = world.scheduler().now() >= dueAt;
+    // A person may also ask in the first round after a join, when the daemon has read nothing yet.
+    boolean hasJustJoined = !wasMember && daemon.watch().member().isPresent();
+    wasMember = daemon.watch().member().isPresent();
+    if (!isDue && !hasJustJoined) {
       return;
     }
-    // The first round after a join counts, in which the daemon has read nothing yet.
-    dueAt = world.scheduler().now() + (daemon.watch().member().isEmpty() ? 0 : INTERVAL);
-
     world.messages().readStorage();
     Report.Builder builder = new Report.Builder(host.toString());
     world
@@ -111,7 +113,10 @@ final class SimAlarms {
     DaemonStanding standing = standing(raw);
     List<Problem> found = ProblemList.merge(raw.problems(), standing.derived(host.now()));
     headline.check(standing.usage(), found, raw);
-    events.poll(raw, found, it -> events.mayPersist(it) || overview.mayPersist(it, raw));
+    if (isDue) {
+      dueAt = world.scheduler().now() + INTERVAL;
+      events.poll(raw, found, it -> events.mayPersist(it) || overview.mayPersist(it, raw));
+    }
   }
 
   private DaemonStanding standing(Report raw) {
