@@ -35,8 +35,7 @@ public final class LeaseFailure extends Exception {
   }
 
   /**
-   * A fault of the engine or the storage. No remedy is added, because only the code that has found
-   * the fault knows which advice is safe.
+   * A fault of the engine or the storage.
    *
    * @param subject what the message begins with
    */
@@ -45,9 +44,19 @@ public final class LeaseFailure extends Exception {
         e.code() == ErrorCode.AIO_TIMEOUT ? Kind.HANGS : Kind.UNAVAILABLE, describe(subject, e));
   }
 
-  /** Returns the subject, a colon, and the description of the error. */
+  /**
+   * Returns the subject, a colon, and the description of the error. A remedy is added only if the
+   * error's code has one cause. For the others, the code that has found the fault gives the advice.
+   */
   public static String describe(String subject, LeaseException e) {
-    return subject + ": " + (e.detail().isEmpty() ? e.code().sentence() : e.detail());
+    String remedy =
+        switch (e.code()) {
+          case HOSTID_BUSY -> "; give this host another host id, or stop the other host";
+          case ADDLS_INVALID_HOSTID -> "; give this host a lower host id";
+          case LEADER_CHECKSUM, DBLOCK_CHECKSUM -> "; check the storage, and who else writes to it";
+          default -> "";
+        };
+    return subject + ": " + (e.detail().isEmpty() ? e.code().sentence() : e.detail()) + remedy;
   }
 
   /** Returns the kind of this failure. */

@@ -94,7 +94,8 @@ class ManyGuestsDownTest {
       String status =
           box.pollUntil(
               out -> out.contains("DOWN"), "status", "--all", "--no-wait", "--lease-dir", dir);
-      for (int i = 0; i < GUESTS; i++) {
+      assertThat(status).startsWith("GUESTS DOWN: " + sentence(0) + " (and ");
+      for (int i = 1; i < GUESTS; i++) {
         assertThat(status).contains(sentence(i) + "\n");
       }
       JsonNode all = Json.parse(box.pollUntil(out -> out.contains("DOWN"), json), JsonNode.class);
