@@ -157,7 +157,9 @@ final class Mutants {
                 "newRound(leaving, ahead)",
                 "newRound(leaving, List.of())")
             .patch("ha", "placement.FailoverPlan", "round.pass(early.remove());", "early.remove();")
-            .inScenario("placement/starts-overtake-each-other.txt")
+            .inScene(Scenes.FAILOVER)
+            .from(41)
+            .within(300)
             .causing("not-as-forecast"),
         Mutant.of("messages: a restart is dated too early")
             .patch(
