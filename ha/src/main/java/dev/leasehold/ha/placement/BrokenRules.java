@@ -167,7 +167,7 @@ public final class BrokenRules {
         .values()
         .stream()
         .sorted(
-            Comparator.comparing((List<GuestRecord> it) -> -it.size())
+            Comparator.comparingInt((List<GuestRecord> it) -> -it.size())
                 .thenComparing(it -> homes.isAway(it.getLast())))
         .toList();
   }
