@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.fencing;
 
+import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.cli.local.Audited;
 import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cli.local.JournaledHolders;
@@ -197,7 +198,7 @@ public final class FencedCommand extends Subcommand implements Audited {
       String which = described(host);
       if (view.run(host).isPresent()
           || view.belongsToDaemon(host)
-          || (HostNames.mayBeOf(host.signed(), HostName.current())
+          || (DeltaHostName.in(host.signed()).standsFor(HostName.current())
               && !isFromEarlierBoot(view, host))) {
         throw new Failure(
             ExitCode.USAGE,
@@ -247,7 +248,7 @@ public final class FencedCommand extends Subcommand implements Audited {
     for (SeenHost host : hosts) {
       if (daemon.problems(ProblemKind.STORAGE_SPLIT).stream()
           .filter(split -> Boolean.parseBoolean(split.get(Field.REACHABLE)))
-          .anyMatch(split -> HostNames.mayBeOf(host.signed(), split.get(Field.HOST)))) {
+          .anyMatch(split -> DeltaHostName.in(host.signed()).standsFor(split.get(Field.HOST)))) {
         throw new Failure(
             ExitCode.LEASE_BUSY,
             ("%s is alive: it answers over the network, and renews its lease on another replica"

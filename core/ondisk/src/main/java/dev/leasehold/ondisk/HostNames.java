@@ -81,25 +81,13 @@ public final class HostNames {
         .or(() -> given.map(HostNames::displayName));
   }
 
-  /**
-   * Whether a delta record may belong to the host with this name: the names are equal, or the
-   * record's name is truncated and is a prefix of it.
-   *
-   * @param signed the owner name in the record
-   * @param host the name that the host calls itself
-   */
-  public static boolean mayBeOf(String signed, String host) {
-    String part = displayName(signed);
-    return part.equalsIgnoreCase(host)
-        || (isCut(signed) && host.regionMatches(true, 0, part, 0, part.length()));
-  }
 
   /** Whether the name fills its field and may be truncated, so that several hosts may match it. */
   public static boolean isCut(Name signed) {
     return isCut(signed.toString());
   }
 
-  private static boolean isCut(String signed) {
+  static boolean isCut(String signed) {
     return signed.getBytes(StandardCharsets.UTF_8).length >= Name.SIZE - 1;
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
+import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
@@ -288,7 +289,7 @@ public final class HostAlarms {
     return hosts.isEmpty()
         || hosts.stream()
             .filter(it -> hostId.isEmpty() || hostId.equals(Long.toString(it.hostId())))
-            .filter(it -> !isFenced(it) && HostNames.mayBeOf(it.ownerName().toString(), name))
+            .filter(it -> !isFenced(it) && DeltaHostName.in(it.ownerName()).standsFor(name))
             .anyMatch(
                 it ->
                     switch (it.state()) {

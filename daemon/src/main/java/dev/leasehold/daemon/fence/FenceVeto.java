@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.fence;
 
+import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
@@ -75,7 +76,7 @@ final class FenceVeto {
 
   /** Whether an owner name may belong to the named host, ignoring any domain in either name. */
   private static boolean mayBeOf(Name signed, String host) {
-    return HostNames.mayBeOf(signed.toString(), host)
+    return DeltaHostName.in(signed).standsFor(host)
         || withoutDomain(HostNames.displayName(signed)).equalsIgnoreCase(withoutDomain(host));
   }
 

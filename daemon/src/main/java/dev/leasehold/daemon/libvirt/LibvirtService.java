@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.libvirt;
 
+import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.Key;
@@ -278,7 +279,7 @@ public final class LibvirtService extends Service {
     String own = config.hostName().orElseGet(HostName::current);
     try {
       return context.manager().lockspaces().hostStatus(DaemonContext.STORE).stream()
-          .allMatch(host -> HostNames.mayBeOf(host.ownerName().toString(), own));
+          .allMatch(host -> DeltaHostName.in(host.ownerName()).standsFor(own));
     } catch (LeaseException e) {
       return false;
     }
