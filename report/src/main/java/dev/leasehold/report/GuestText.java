@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report;
 
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.report.Report.Guest;
@@ -14,15 +15,11 @@ public final class GuestText {
 
   /** Returns the state, with the time of a failover that is coming. */
   public static String state(Guest guest, Instant now) {
-    String state = state(guest.state());
-    String preposition = guest.state() == Guest.State.WAITING_FOR_HOST ? " until " : " at ";
+    String state = guest.state().displayName();
+    String preposition = guest.state() == GuestState.WAITING_FOR_HOST ? " until " : " at ";
     return state + guest.failoverAt().map(at -> preposition + ClockTime.of(at, now)).orElse("");
   }
 
-  /** Returns a state in words. */
-  public static String state(Guest.State state) {
-    return state.name().toLowerCase(Locale.ROOT).replace('_', ' ');
-  }
 
   /** Says whether leases keep other hosts off the guest's disks, or the disks need no lease. */
   public static String disks(Guest guest) {
@@ -36,7 +33,7 @@ public final class GuestText {
   public static String ha(Guest guest) {
     return switch (guest.ha()) {
       case OFF -> "off";
-      case ON -> guest.state() == Guest.State.FAILED ? "not restarted" : "on";
+      case ON -> guest.state() == GuestState.FAILED ? "not restarted" : "on";
       case BLOCKED -> "cannot fail over";
     };
   }

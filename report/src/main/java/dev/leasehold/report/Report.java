@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report;
 
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
@@ -159,7 +160,8 @@ public record Report(
    * @param host the name of the host that has the guest, or that had it last
    * @param isProtected whether each of its writable disks has a lease, or is local and needs none
    * @param failoverAt when the guest is going to be started on another host, if that is known
-   * @param cause explains the state, or why the guest cannot fail over; may be empty
+   * @param cause explains the state, a fault of a disk, or why the guest cannot fail over; may be
+   *     empty
    * @param home the name of the host where the guest belongs; empty if it is retired or not known
    * @param localDisk the path of a disk of the guest, if its disks are local and need no lease
    * @param memoryMib the memory that its definition declares, if that is known
@@ -168,7 +170,7 @@ public record Report(
   public record Guest(
       String name,
       Optional<UUID> uuid,
-      State state,
+      GuestState state,
       String host,
       boolean isProtected,
       Ha ha,
@@ -182,7 +184,7 @@ public record Report(
     public Guest(
         String name,
         Optional<UUID> uuid,
-        State state,
+        GuestState state,
         String host,
         boolean isProtected,
         Ha ha,
@@ -208,42 +210,6 @@ public record Report(
       return home.filter(it -> !it.equals(host)).isPresent();
     }
 
-    /** The states of a guest (docs/guide/high-availability.md). */
-    public enum State {
-      /** The guest runs on a live host. */
-      RUNNING,
-      /** The guest still runs, and has been told to shut down. */
-      STOPPING,
-      /** The guest runs, and is being migrated to another host. */
-      MIGRATING,
-      /** The guest still runs, and is being shut down for a start on another host. */
-      MOVING_COLD,
-      /** The guest has a process and its leases, but its CPUs are stopped. */
-      PAUSED,
-      /**
-       * The guest has a process, but the storage of one of its disks hangs or fails on its host.
-       */
-      DISK_UNAVAILABLE,
-      /** The guest was stopped on purpose. */
-      STOPPED,
-      /** The guest is being restarted, or will be when its unresponsive host counts as dead. */
-      FAILING_OVER,
-      /** Nothing proves yet that the guest has ended on its unresponsive host. */
-      WAITING_FOR_FENCING,
-      /** The guest was stopped with its host, which still has time to come back. */
-      WAITING_FOR_HOST,
-      /** The guest has crashed or was lost, and is not restarted. */
-      FAILED,
-      /** The guest's host is unresponsive, or this host cannot read the storage. */
-      UNKNOWN,
-      /** The guest has a process on this host, but no record that tells more. */
-      ACTIVE;
-
-      /** Whether the guest runs on a live host, even if it is being stopped or moved. */
-      public boolean runs() {
-        return this == RUNNING || this == STOPPING || this == MIGRATING || this == MOVING_COLD;
-      }
-    }
 
     /** Whether a guest has high availability. */
     public enum Ha {
@@ -262,27 +228,25 @@ public record Report(
     public boolean isKnownToCluster() {
       return switch (state) {
         case ACTIVE -> false;
-        case STOPPED, DISK_UNAVAILABLE -> uuid.isPresent() || ha != Ha.OFF;
+        case STOPPED -> uuid.isPresent() || ha != Ha.OFF;
         default -> true;
       };
     }
 
     /** Returns this guest with another cause. */
     public Guest because(String other) {
-      return with(state, isProtected, other);
+      return with(isProtected, other);
     }
 
     /** Whether the guest is known to have a process on its host. */
     public boolean hasProcess() {
-      return state.runs()
-          || Set.of(State.PAUSED, State.DISK_UNAVAILABLE, State.ACTIVE).contains(state);
+      return state.runs() || state == GuestState.PAUSED || state == GuestState.ACTIVE;
     }
 
-    private Guest with(State newState, boolean nowProtected, String newCause) {
+    private Guest with(boolean nowProtected, String newCause) {
       return new Guest(
           name,
-          uuid,
-          newState,
+          uuid, state,
           host,
           nowProtected,
           ha,
@@ -480,22 +444,20 @@ public record Report(
       Stream<Guest> listed =
           guests.stream().filter(it -> it.uuid().isPresent() || !unrecorded.contains(it.name()));
       return Stream.concat(listed, unrecorded.stream().map(this::withoutRecord))
-          .map(it -> unprotected.contains(it.name()) ? it.with(it.state(), false, it.cause()) : it)
-          .map(this::withStateOfDisks)
+          .map(it -> unprotected.contains(it.name()) ? it.with(false, it.cause()) : it)
+          .map(this::withFaultOfDisks)
           .sorted(Comparator.comparing(Guest::name))
           .toList();
     }
 
-    /**
-     * A record says only that a guest has a process. Its host says whether it can use its disks.
-     */
-    private Guest withStateOfDisks(Guest guest) {
+    /** Makes a disk that hangs or fails the cause in a guest's row. The guest's state stays. */
+    private Guest withFaultOfDisks(Guest guest) {
       return Stream.concat(problems.stream(), problemsOfOthers.stream())
           .filter(it -> it.kind() == ProblemKind.DISK_UNAVAILABLE && guest.hasProcess())
           .filter(it -> it.subject().equals(guest.name()))
           .filter(it -> it.reporter().orElse(hostName).equals(guest.host()))
           .findFirst()
-          .map(it -> guest.with(Guest.State.DISK_UNAVAILABLE, guest.isProtected(), it.cause()))
+          .map(it -> guest.because("DISK UNAVAILABLE: " + it.cause()))
           .orElse(guest);
     }
 
@@ -519,14 +481,14 @@ public record Report(
     }
 
     private Stream<String> namesOfGuestsNotStopped() {
-      return guests.stream().filter(guest -> guest.state() != Guest.State.STOPPED).map(Guest::name);
+      return guests.stream().filter(guest -> guest.state() != GuestState.STOPPED).map(Guest::name);
     }
 
     private Guest withoutRecord(String name) {
       return new Guest(
           name,
           Optional.empty(),
-          Guest.State.ACTIVE,
+          GuestState.ACTIVE,
           hostName,
           true,
           Guest.Ha.OFF,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.ha.rules.GuestState;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.GuestStores;
@@ -538,7 +539,7 @@ public final class GuestsCommand extends Subcommand implements Audited {
    * down stays, because it says what to do.
    */
   static Guest withNoteOfRecord(Guest guest, GuestHistory history, Instant now) {
-    if (history.pausedUntil().isPresent() && guest.state() != Guest.State.FAILED) {
+    if (history.pausedUntil().isPresent() && guest.state() != GuestState.FAILED) {
       return guest.because(
           "its failover is paused until " + ClockTime.of(history.pausedUntil().get(), now));
     }
@@ -554,7 +555,7 @@ public final class GuestsCommand extends Subcommand implements Audited {
     return new Guest(
         record.guest().name(),
         Optional.of(record.uuid()),
-        isStopped ? Guest.State.STOPPED : Guest.State.UNKNOWN,
+        isStopped ? GuestState.STOPPED : GuestState.UNKNOWN,
         record.run().host(),
         record.isProtected(),
         record.guest().wantsRestart() ? Guest.Ha.ON : Guest.Ha.OFF,

@@ -45,7 +45,7 @@ final class DownGuest {
         Printable.line(
             "guest %s of host %s %s%s".formatted(guest.name(), guest.host(), state, cause));
     return switch (guest.state()) {
-      case RUNNING, STOPPING, MIGRATING, MOVING_COLD, PAUSED, DISK_UNAVAILABLE, STOPPED, ACTIVE ->
+      case RUNNING, STOPPING, MIGRATING, MOVING_COLD, PAUSED, STOPPED, ACTIVE, DELETED ->
           Optional.empty();
       case FAILING_OVER, WAITING_FOR_HOST -> Optional.of(WhyAnswer.critical(message, HA_RESTARTS));
       case WAITING_FOR_FENCING -> Optional.of(WhyAnswer.critical(message, ""));

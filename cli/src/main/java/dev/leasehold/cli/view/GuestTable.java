@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.console.Printable;
 import dev.leasehold.report.GuestText;
 import dev.leasehold.report.Report;
@@ -65,7 +66,7 @@ public final class GuestTable {
       return "";
     }
     List<Guest> shown =
-        report.guests().stream().filter(it -> all || it.state() != Guest.State.STOPPED).toList();
+        report.guests().stream().filter(it -> all || it.state() != GuestState.STOPPED).toList();
     int stopped = report.guests().size() - shown.size();
     String those =
         isCurrent

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
@@ -76,7 +77,7 @@ public final class StatusText {
         view.clusterReport().filter(GuestTable::isInStatus).stream()
             .flatMap(report -> report.guests().stream())
             .filter(
-                guest -> guest.uuid().isPresent() || guest.state() != Report.Guest.State.STOPPED)
+                guest -> guest.uuid().isPresent() || guest.state() != GuestState.STOPPED)
             .map(Report.Guest::name)
             .collect(Collectors.toSet());
     Table table = new Table("HOST", "DISK", "USED BY");

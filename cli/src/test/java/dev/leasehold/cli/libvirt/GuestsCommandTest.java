@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cli.SampleGuests;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
-import dev.leasehold.report.Report.Guest.State;
 import dev.leasehold.report.status.GuestHistory;
 import java.time.Instant;
 import java.util.List;
@@ -19,13 +19,13 @@ import org.junit.jupiter.api.Test;
 class GuestsCommandTest {
   private static final GuestRecord WEB = SampleGuests.running("web");
 
-  private static Guest row(UUID uuid, State state, String host) {
+  private static Guest row(UUID uuid, GuestState state, String host) {
     return new Guest(
         "web", Optional.of(uuid), state, host, true, Guest.Ha.ON, Optional.empty(), "");
   }
 
   /** Returns the state of web by its record, beside a daemon that reports only these rows. */
-  private static State stateBeside(Guest... rows) {
+  private static GuestState stateBeside(Guest... rows) {
     Report.Builder report = new Report.Builder("kvm1");
     List.of(rows).forEach(report::addGuest);
     return GuestsCommand.Listing.ofRecords(
@@ -40,19 +40,19 @@ class GuestsCommandTest {
     String host = WEB.run().host();
     assertThat(
             stateBeside(
-                row(new UUID(7, 7), State.STOPPED, host), row(WEB.uuid(), State.RUNNING, host)))
-        .isEqualTo(State.RUNNING);
+                row(new UUID(7, 7), GuestState.STOPPED, host), row(WEB.uuid(), GuestState.RUNNING, host)))
+        .isEqualTo(GuestState.RUNNING);
   }
 
   @Test
   void theRowOfAnotherHostThanTheRecordsDoesNotCount() {
-    assertThat(stateBeside(row(WEB.uuid(), State.FAILING_OVER, "former"))).isEqualTo(State.UNKNOWN);
+    assertThat(stateBeside(row(WEB.uuid(), GuestState.FAILING_OVER, "former"))).isEqualTo(GuestState.UNKNOWN);
   }
 
   @Test
   void theRecordDoesNotReplaceTheDaemonsAdviceForAGuestThatIsDown() {
-    Guest down = row(WEB.uuid(), State.FAILED, "kvm1").because("a block job; find its images");
-    Guest stopped = row(WEB.uuid(), State.STOPPED, "kvm1");
+    Guest down = row(WEB.uuid(), GuestState.FAILED, "kvm1").because("a block job; find its images");
+    Guest stopped = row(WEB.uuid(), GuestState.STOPPED, "kvm1");
     for (Optional<Instant> pause : List.of(Optional.<Instant>empty(), Optional.of(Instant.EPOCH))) {
       GuestHistory history =
           new GuestHistory(WEB.uuid(), Instant.EPOCH, List.of(), pause, Optional.of("a block job"));

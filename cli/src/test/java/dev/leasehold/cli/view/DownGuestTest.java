@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
-import dev.leasehold.report.Report.Guest.State;
 import dev.leasehold.report.json.Json;
 import java.time.Instant;
 import java.util.Optional;
@@ -19,13 +19,13 @@ class DownGuestTest {
 
   private final Report.Builder report = new Report.Builder("kvm2");
 
-  private void guest(String name, State state, String host, String cause) {
+  private void guest(String name, GuestState state, String host, String cause) {
     report.addGuest(
         new Guest(name, Optional.empty(), state, host, true, Guest.Ha.ON, Optional.empty(), cause));
   }
 
   private void down(String guest, String cause) {
-    guest(guest, State.FAILED, "kvm1", cause);
+    guest(guest, GuestState.FAILED, "kvm1", cause);
     report.addProblem(
         ProblemKind.GUEST_DOWN
             .problem()
@@ -40,8 +40,8 @@ class DownGuestTest {
 
   @Test
   void nobodyIsToldToStartAGuestThatRunsOrIsBeingRestarted() {
-    guest("moved", State.RUNNING, "kvm2", "");
-    guest("web", State.FAILING_OVER, "kvm1", "");
+    guest("moved", GuestState.RUNNING, "kvm2", "");
+    guest("web", GuestState.FAILING_OVER, "kvm1", "");
     assertThat(why("moved")).isEmpty();
     assertThat(why("web"))
         .hasValue(
@@ -52,7 +52,7 @@ class DownGuestTest {
 
   @Test
   void aLostGuestMayStillRunUnlessItsHostHasAWatchdog() {
-    guest("web", State.FAILED, "kvm1", "it was lost");
+    guest("web", GuestState.FAILED, "kvm1", "it was lost");
     assertThat(why("web").orElseThrow()).contains("may still run");
     report.addHost(new Report.Host(1, Json.unsigned(1), "kvm1", "1", true, 60, 0));
     assertThat(why("web")).hasValue("guest web of host kvm1 is DOWN: it was lost");

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.report.Report.Guest;
@@ -10,7 +11,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class GuestTableTest {
-  private static Guest guest(String name, Guest.State state, String cause) {
+  private static Guest guest(String name, GuestState state, String cause) {
     return new Guest(
         name, Optional.empty(), state, "kvm1", true, Guest.Ha.ON, Optional.empty(), cause);
   }
@@ -19,7 +20,7 @@ class GuestTableTest {
     return new Guest(
         name,
         Optional.empty(),
-        Guest.State.RUNNING,
+        GuestState.RUNNING,
         "kvm1",
         true,
         Guest.Ha.ON,
@@ -43,8 +44,8 @@ class GuestTableTest {
   void aGuestThatHasFailedDoesNotReadAsIfAllWereWell() {
     List<Guest> guests =
         List.of(
-            guest("db", Guest.State.FAILED, "it has a local disk"),
-            guest("web", Guest.State.RUNNING, ""));
+            guest("db", GuestState.FAILED, "it has a local disk"),
+            guest("web", GuestState.RUNNING, ""));
     assertThat(GuestTable.of(guests, Instant.EPOCH))
         .hasValue(
             """

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cli.local.OwnRuns;
@@ -63,11 +64,11 @@ class StatusTextTest {
     }
   }
 
-  private String status(Guest.State state, boolean all) throws Exception {
+  private String status(GuestState state, boolean all) throws Exception {
     return StatusText.of(view(state, all, List.of()), all);
   }
 
-  private View view(Guest.State state, boolean all, List<RunRecord> runs) throws Exception {
+  private View view(GuestState state, boolean all, List<RunRecord> runs) throws Exception {
     LeaseDirectory directory = new LeaseDirectory(leases.toString(), false);
     Report.Builder report = new Report.Builder("kvm1");
     report.addStore(directory.address());
@@ -162,30 +163,30 @@ class StatusTextTest {
   @Test
   void aLargeClusterReadsNoLeasesOfOtherHosts() throws Exception {
     createLeases(201);
-    assertThat(status(Guest.State.RUNNING, false)).contains(OWN).doesNotContain("damaged");
+    assertThat(status(GuestState.RUNNING, false)).contains(OWN).doesNotContain("damaged");
   }
 
   @Test
   void allLeasesAreReadOnRequestAndIfThereIsNoTableOfGuests() throws Exception {
     createLeases(201);
-    assertThat(listedLeases(status(Guest.State.RUNNING, true))).isEqualTo(201);
-    assertThat(status(Guest.State.ACTIVE, false)).contains("damaged leases: 201; --all lists");
+    assertThat(listedLeases(status(GuestState.RUNNING, true))).isEqualTo(201);
+    assertThat(status(GuestState.ACTIVE, false)).contains("damaged leases: 201; --all lists");
   }
 
   @Test
   void aSmallClusterCountsItsDamagedLeases() throws Exception {
     createLeases(200);
-    String status = status(Guest.State.RUNNING, false);
+    String status = status(GuestState.RUNNING, false);
     assertThat(status).contains("damaged leases: 200; --all lists");
     assertThat(listedLeases(status)).isZero();
   }
 
   @Test
   void hostsWithTheirSpareMemoryComeBeforeGuestsAndHostIdsOnlyOnRequest() throws Exception {
-    assertThat(status(Guest.State.RUNNING, false))
+    assertThat(status(GuestState.RUNNING, false))
         .containsSubsequence("\nkvm1 (here)  alive  1.5 GiB\n", "\nweb    running  kvm1")
         .doesNotContain("host id");
-    assertThat(status(Guest.State.RUNNING, true)).contains("1.5 GiB", "host id 1");
+    assertThat(status(GuestState.RUNNING, true)).contains("1.5 GiB", "host id 1");
   }
 
   @Test
@@ -212,7 +213,7 @@ class StatusTextTest {
     createLeases(201); // The report then has the daemon's lease, and none of the empty files.
     Disk disk = new Disk("/images/0", DiskMode.EXCLUSIVE, Optional.empty());
     RunRecord run = RunRecord.of(leases.toString(), 10, "sleep 300", List.of(disk));
-    View view = view(Guest.State.RUNNING, false, List.of(run));
+    View view = view(GuestState.RUNNING, false, List.of(run));
 
     assertThat(StatusText.of(view, false)).contains(disk.path());
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
@@ -55,7 +56,7 @@ final class MessageText {
     if (guest.isPresent()) {
       String name = "guest " + guest.get().name();
       return guest.get().hasProcess()
-          ? name + " is " + GuestText.state(guest.get().state()) + " on " + guest.get().host()
+          ? name + " is " + guest.get().state().displayName() + " on " + guest.get().host()
           : name + " is stopped";
     }
     Map<Field, String> fields = new EnumMap<>(Field.class);
@@ -79,7 +80,7 @@ final class MessageText {
     // A stopped guest may have left its name to a new one.
     return report.guests().stream()
         .filter(it -> it.name().equals(name))
-        .min(Comparator.comparing(it -> it.state() == Guest.State.STOPPED));
+        .min(Comparator.comparing(it -> it.state() == GuestState.STOPPED));
   }
 
   /** Returns a clause, which may be empty, followed by one for each restart. */

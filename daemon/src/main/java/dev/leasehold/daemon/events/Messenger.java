@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
@@ -542,7 +543,7 @@ public final class Messenger {
           && before.flatMap(it -> MessageText.guestOf(it, report)).stream()
               .allMatch(
                   it ->
-                      it.state() == Guest.State.STOPPED || (it.hasProcess() && isAlive(it.host())));
+                      it.state() == GuestState.STOPPED || (it.hasProcess() && isAlive(it.host())));
     }
 
     /**
@@ -583,7 +584,7 @@ public final class Messenger {
 
     private boolean isRestarting() {
       return report.guests().stream()
-          .anyMatch(it -> it.state() == Guest.State.FAILING_OVER && it.failoverAt().isEmpty());
+          .anyMatch(it -> it.state() == GuestState.FAILING_OVER && it.failoverAt().isEmpty());
     }
 
     /**

@@ -223,7 +223,7 @@ public final class ClusterOverview {
   /** A new daemon takes a guest for running until it has watched the guest's host for a while. */
   private static boolean mayBeDown(Guest guest, ClusterSnapshot cluster) {
     if (guest.uuid().isEmpty()) {
-      return guest.state() != Guest.State.STOPPED
+      return guest.state() != GuestState.STOPPED
           && cluster.facts().offers().stream()
               .filter(it -> it.host().equals(guest.host()))
               .noneMatch(it -> cluster.hosts().liveness(it.member()) == Liveness.ALIVE);
@@ -233,11 +233,11 @@ public final class ClusterOverview {
           .filter(it -> guest.uuid().equals(Optional.of(it.uuid())))
           .anyMatch(it -> cluster.hosts().liveness(it.run().member()) != Liveness.ALIVE);
     }
-    return guest.state() != Guest.State.STOPPED && guest.state() != Guest.State.ACTIVE;
+    return guest.state() != GuestState.STOPPED && guest.state() != GuestState.ACTIVE;
   }
 
-  private static boolean runsOrIsPaused(Guest.State state) {
-    return state.runs() || state == Guest.State.PAUSED;
+  private static boolean runsOrIsPaused(GuestState state) {
+    return state.runs() || state == GuestState.PAUSED;
   }
 
   /** Turns the faults that a survey of all records has found into problems for the next reports. */
@@ -273,7 +273,9 @@ public final class ClusterOverview {
         scheduler.status().stream()
             .sorted(Comparator.comparing(it -> it.record().guest().name()))
             .toList();
-    List<Guest> guests = all.stream().flatMap(it -> row(it, cluster).stream()).toList();
+    // The report lists an active guest by its leases.
+    List<Guest> guests = all.stream().map(it -> row(it, cluster))
+        .filter(it -> it.state() != GuestState.ACTIVE && it.state() != GuestState.DELETED).toList();
     for (GuestScheduler.Status guest : all) {
       if (guest.decision().state() == GuestState.DELETED) {
         report.addDeletedGuest(guest.record().guest().name());
@@ -385,27 +387,23 @@ public final class ClusterOverview {
   /**
    * Returns a guest's entry in the report, with the state and the reason that its controller has.
    */
-  private Optional<Guest> row(GuestScheduler.Status status, Optional<ClusterSnapshot> cluster) {
+  private Guest row(GuestScheduler.Status status, Optional<ClusterSnapshot> cluster) {
     GuestRecord record = status.record();
     Decision decision = status.decision();
     Optional<String> obstacle = cluster.flatMap(it -> it.forecast().obstacle(record.uuid()));
     Guest.Ha ha =
         !status.hasHa() ? Guest.Ha.OFF : obstacle.isPresent() ? Guest.Ha.BLOCKED : Guest.Ha.ON;
     boolean seemsToRun =
-        stateInReport(decision.state()).filter(ClusterOverview::runsOrIsPaused).isPresent();
+        runsOrIsPaused(decision.state());
     String reason = decision.message(ports.daemon()::shown);
     Optional<String> move =
         cluster
             .flatMap(it -> it.facts().destinationOf(record))
             .filter(host -> seemsToRun && !host.equalsIgnoreCase(record.run().host()))
             .map("it is being moved to host "::concat);
-    return stateInReport(decision.state())
-        .map(
-            state ->
-                new Guest(
+    return new Guest(
                     record.guest().name(),
-                    Optional.of(record.uuid()),
-                    state,
+                    Optional.of(record.uuid()), decision.state(),
                     record.run().host(),
                     record.isProtected(),
                     ha,
@@ -415,7 +413,7 @@ public final class ClusterOverview {
                     Optional.empty(),
                     Optional.of(record.guest().memory()).filter(it -> it > 0),
                     Optional.of(record.run().since().truncatedTo(ChronoUnit.SECONDS))
-                        .filter(_ -> seemsToRun)));
+                        .filter(_ -> seemsToRun));
   }
 
   /**
@@ -449,23 +447,6 @@ public final class ClusterOverview {
         .allMatch(guest -> guest.uuid().filter(cluster.forecast()::hasTarget).isPresent());
   }
 
-  /** Returns the state in the report; empty for a guest that is not listed by its record. */
-  private static Optional<Guest.State> stateInReport(GuestState state) {
-    return switch (state) {
-      case RUNNING -> Optional.of(Guest.State.RUNNING);
-      case STOPPING -> Optional.of(Guest.State.STOPPING);
-      case MIGRATING -> Optional.of(Guest.State.MIGRATING);
-      case MOVING_COLD -> Optional.of(Guest.State.MOVING_COLD);
-      case PAUSED -> Optional.of(Guest.State.PAUSED);
-      case STOPPED -> Optional.of(Guest.State.STOPPED);
-      case FAILING_OVER -> Optional.of(Guest.State.FAILING_OVER);
-      case WAITING_FOR_FENCING -> Optional.of(Guest.State.WAITING_FOR_FENCING);
-      case WAITING_FOR_HOST -> Optional.of(Guest.State.WAITING_FOR_HOST);
-      case FAILED -> Optional.of(Guest.State.FAILED);
-      case UNKNOWN -> Optional.of(Guest.State.UNKNOWN);
-      case ACTIVE, DELETED -> Optional.empty(); // The report lists an active guest by its leases.
-    };
-  }
 
   private void reportHosts(ClusterSnapshot cluster, List<Guest> guests, Report.Builder report) {
     FailoverFacts facts = cluster.facts();

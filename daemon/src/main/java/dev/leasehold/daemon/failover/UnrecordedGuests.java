@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
@@ -207,9 +208,9 @@ final class UnrecordedGuests {
   }
 
   private static Guest row(Listed guest, HostList host) {
-    Guest.State state = stateOf(guest, host);
+    GuestState state = stateOf(guest, host);
     boolean runs =
-        guest.hasProcess() && state != Guest.State.UNKNOWN && state != Guest.State.FAILED;
+        guest.hasProcess() && state != GuestState.UNKNOWN && state != GuestState.FAILED;
     return new Guest(
         guest.name(),
         Optional.empty(),
@@ -225,19 +226,19 @@ final class UnrecordedGuests {
         Optional.of(guest.since()).filter(_ -> runs));
   }
 
-  private static Guest.State stateOf(Listed guest, HostList host) {
+  private static GuestState stateOf(Listed guest, HostList host) {
     if (!guest.hasProcess()) {
-      return guest.activity() == Activity.LOST ? Guest.State.FAILED : Guest.State.STOPPED;
+      return guest.activity() == Activity.LOST ? GuestState.FAILED : GuestState.STOPPED;
     }
     if (host.isOwn() && guest.protection() != Protection.NOT_NEEDED) {
-      return Guest.State.ACTIVE;
+      return GuestState.ACTIVE;
     }
     return switch (host.liveness().orElse(Liveness.UNRESPONSIVE)) {
       case ALIVE, UNKNOWN, LATE ->
-          guest.activity() == Activity.PAUSED ? Guest.State.PAUSED : Guest.State.RUNNING;
-      case DEAD, FENCED -> Guest.State.FAILED;
+          guest.activity() == Activity.PAUSED ? GuestState.PAUSED : GuestState.RUNNING;
+      case DEAD, FENCED -> GuestState.FAILED;
       // A guest without leases outlives the daemon of its host.
-      case UNRESPONSIVE, LEFT, REPLACED -> Guest.State.UNKNOWN;
+      case UNRESPONSIVE, LEFT, REPLACED -> GuestState.UNKNOWN;
     };
   }
 

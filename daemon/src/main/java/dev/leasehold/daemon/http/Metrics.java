@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.http;
 
+import dev.leasehold.ha.rules.GuestState;
+import java.util.EnumSet;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.StoredTime;
@@ -311,12 +313,12 @@ final class Metrics implements LeaseListener {
    * Returns the metric label of a state. A guest that is being stopped or moved counts as running,
    * so that the number of running guests does not drop while a host is drained.
    */
-  private static String stateLabel(Report.Guest.State state) {
+  private static String stateLabel(GuestState state) {
     return state.runs() ? "running" : state.name().toLowerCase(Locale.ROOT);
   }
 
   private void setGuests(Report report) {
-    for (Report.Guest.State state : Report.Guest.State.values()) {
+    for (GuestState state : EnumSet.complementOf(EnumSet.of(GuestState.DELETED))) {
       String label = stateLabel(state);
       long count =
           report.guests().stream().filter(it -> stateLabel(it.state()).equals(label)).count();

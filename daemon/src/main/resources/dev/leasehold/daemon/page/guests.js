@@ -10,7 +10,7 @@ import { Pager, button, clock, gib, name, note, tag } from "./widgets.js";
 const DNS_NAME = /^[a-z0-9][a-z0-9.-]*$/i;
 const MOVABLE = [...RUNS, "paused", "stopped"];
 const STARTABLE = ["stopped", "failed", "waiting_for_host"];
-const STOPPABLE = [...RUNS, "paused", "disk_unavailable", "failed", "waiting_for_host"];
+const STOPPABLE = [...RUNS, "paused", "failed", "waiting_for_host"];
 const GROUPS = {
   "All states": () => true,
   "Needs attention": needsAttention,

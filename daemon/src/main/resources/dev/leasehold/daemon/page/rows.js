@@ -10,13 +10,13 @@ const URGENCY = { bad: 0, warn: 1, info: 2, ok: 2, none: 2 };
 const isStopped = row => row.state === "stopped";
 const urgentFirst = (a, b) => a.urgency - b.urgency || isStopped(a) - isStopped(b) || compareNames(a.name, b.name);
 
-/** The states in which a guest runs, as in Guest.State.runs(). */
+/** The states in which a guest runs, as in GuestState.runs(). */
 export const RUNS = ["running", "stopping", "migrating", "moving_cold"];
 
 const GUEST_TONES = {
   ...Object.fromEntries(RUNS.map(state => [state, "ok"])),
   active: "ok", paused: "warn", failing_over: "warn", waiting_for_host: "warn",
-  waiting_for_fencing: "bad", disk_unavailable: "bad", failed: "bad",
+  waiting_for_fencing: "bad", failed: "bad",
 };
 
 const HOST_TONES = {
@@ -29,7 +29,7 @@ const OUTAGES = ["storage_outage", "storage_full"];
 
 export const needsAttention = row => row.urgency < URGENCY.ok;
 
-export const hasProcess = guest => [...RUNS, "paused", "disk_unavailable", "active"].includes(guest.state);
+export const hasProcess = guest => [...RUNS, "paused", "active"].includes(guest.state);
 
 /** Returns the rows of the guests, the most urgent first. */
 export function guestRows({ report, problems }) {

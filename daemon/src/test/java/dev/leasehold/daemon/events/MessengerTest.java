@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
+import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.Liveness;
@@ -148,7 +149,7 @@ class MessengerTest {
         new Guest(
             name,
             Optional.empty(),
-            Guest.State.RUNNING,
+            GuestState.RUNNING,
             "kvm2",
             true,
             Guest.Ha.BLOCKED,

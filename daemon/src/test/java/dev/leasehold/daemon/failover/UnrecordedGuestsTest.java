@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
+import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
@@ -16,7 +17,6 @@ import dev.leasehold.ha.record.PublishedGuests.Listed;
 import dev.leasehold.ha.record.PublishedGuests.Protection;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
-import dev.leasehold.report.Report.Guest.State;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -83,11 +83,11 @@ class UnrecordedGuestsTest {
     "LEFT, UNKNOWN, 0",
     "REPLACED, UNKNOWN, 0"
   })
-  void aLocalGuestFollowsItsHost(Liveness host, State state, int problems) {
+  void aLocalGuestFollowsItsHost(Liveness host, GuestState state, int problems) {
     Rows rows = rows(on("kvm1", host, WIKI, stopped(WEB)));
     assertThat(rows.guests())
         .extracting(Guest::name, Guest::state)
-        .containsExactly(tuple("wiki", state), tuple("web", State.STOPPED));
+        .containsExactly(tuple("wiki", state), tuple("web", GuestState.STOPPED));
     assertThat(rows.problems())
         .hasSize(problems)
         .allMatch(
@@ -119,7 +119,7 @@ class UnrecordedGuestsTest {
   void aHostThatCannotReadTheStoreRaisesNoAlarmAboutOtherHosts() {
     Rows rows =
         rows(new HostList("kvm1", false, Optional.empty(), PublishedGuests.of(List.of(WIKI))));
-    assertThat(rows.guests()).extracting(Guest::state).containsExactly(State.UNKNOWN);
+    assertThat(rows.guests()).extracting(Guest::state).containsExactly(GuestState.UNKNOWN);
     assertThat(rows.problems()).isEmpty();
   }
 
@@ -142,7 +142,7 @@ class UnrecordedGuestsTest {
             on("kvm3", Liveness.ALIVE, again));
     assertThat(rows.guests())
         .extracting(Guest::host, Guest::state)
-        .containsExactly(tuple("kvm3", State.RUNNING));
+        .containsExactly(tuple("kvm3", GuestState.RUNNING));
     assertThat(rows.problems()).isEmpty();
   }
 
@@ -152,7 +152,7 @@ class UnrecordedGuestsTest {
     rows(on("kvm1", Liveness.ALIVE, stopped(WEB))).guests().forEach(report::addGuest);
     assertThat(report.build().hasGuestRecords()).isFalse();
     report.addActiveGuest("web");
-    assertThat(report.build().guests()).extracting(Guest::state).containsExactly(State.ACTIVE);
+    assertThat(report.build().guests()).extracting(Guest::state).containsExactly(GuestState.ACTIVE);
   }
 
   @Test
@@ -163,7 +163,7 @@ class UnrecordedGuestsTest {
     List<Listed> lost = own.own(Optional.empty(), START);
     assertThat(rows(on("kvm1", Liveness.ALIVE, lost.getFirst())).guests())
         .extracting(Guest::state)
-        .containsExactly(State.FAILED);
+        .containsExactly(GuestState.FAILED);
     assertThat(own.own(Optional.empty(), START.plus(Duration.ofHours(25))))
         .extracting(Listed::activity)
         .containsExactly(Activity.STOPPED);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.http;
 
+import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.WatchdogChoice;
@@ -138,7 +139,7 @@ final class TestHost implements AutoCloseable {
   /** Makes this host report a guest of another host, and returns the source of its record. */
   GuestSource readsRecordOf(String name) {
     UUID uuid = UUID.randomUUID();
-    addGuest(name, uuid, Report.Guest.State.UNKNOWN, "kvm2", Report.Guest.Ha.ON);
+    addGuest(name, uuid, GuestState.UNKNOWN, "kvm2", Report.Guest.Ha.ON);
     return answering(
         GuestSource.class,
         Map.of(
@@ -150,16 +151,16 @@ final class TestHost implements AutoCloseable {
 
   /** Makes this host report a guest that runs on a host. */
   void reportsRunning(String guest, String host, Report.Guest.Ha ha) {
-    addGuest(guest, UUID.randomUUID(), Report.Guest.State.RUNNING, host, ha);
+    addGuest(guest, UUID.randomUUID(), GuestState.RUNNING, host, ha);
   }
 
   /** Makes this host report a guest of a host, and that the guest's state is not known. */
   void reportsUnknown(String guest, String host) {
-    addGuest(guest, UUID.randomUUID(), Report.Guest.State.UNKNOWN, host, Report.Guest.Ha.ON);
+    addGuest(guest, UUID.randomUUID(), GuestState.UNKNOWN, host, Report.Guest.Ha.ON);
   }
 
   private void addGuest(
-      String name, UUID uuid, Report.Guest.State state, String host, Report.Guest.Ha ha) {
+      String name, UUID uuid, GuestState state, String host, Report.Guest.Ha ha) {
     recorded.add(
         new Report.Guest(name, Optional.of(uuid), state, host, true, ha, Optional.empty(), ""));
   }

@@ -46,6 +46,11 @@ public enum GuestState {
   /** The guest was forgotten, or is stopped and undefined on its last host. It is not listed. */
   DELETED;
 
+  /** Whether the guest runs on a live host, even if it is being stopped or moved. */
+  public boolean runs() {
+    return this == RUNNING || this == STOPPING || this == MIGRATING || this == MOVING_COLD;
+  }
+
   /** Returns the name for people, such as {@code failing over}. */
   public String displayName() {
     return name().toLowerCase(Locale.ROOT).replace('_', ' ');

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.json;
 
+import dev.leasehold.ha.rules.GuestState;
 import com.fasterxml.jackson.annotation.JsonEnumDefaultValue;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonPropertyOrder;
@@ -69,7 +70,7 @@ public final class ReportJson {
     forms.setMixInAnnotation(Report.class, ReportMembers.class);
     forms.setMixInAnnotation(Report.Outage.class, OutageNames.class);
     forms.setMixInAnnotation(Report.Guest.class, GuestNames.class);
-    forms.setMixInAnnotation(Report.Guest.State.class, StateDefault.class);
+    forms.setMixInAnnotation(GuestState.class, StateDefault.class);
     forms.setMixInAnnotation(Report.Guest.Ha.class, HaDefault.class);
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.Printable;
@@ -41,7 +42,7 @@ final class ClusterSummary {
   ClusterSummary(Report report) {
     this.report = report;
     this.started =
-        report.guests().stream().filter(guest -> guest.state() != Guest.State.STOPPED).toList();
+        report.guests().stream().filter(guest -> guest.state() != GuestState.STOPPED).toList();
   }
 
   /** Whether every guest runs that was not stopped on purpose. */
@@ -56,7 +57,7 @@ final class ClusterSummary {
   Headline.Level level() {
     boolean isAnyAwaited =
         started.stream()
-            .filter(it -> !runs(it) && it.state() != Guest.State.PAUSED)
+            .filter(it -> !runs(it) && it.state() != GuestState.PAUSED)
             .anyMatch(it -> !isMuted(it.name()));
     boolean isCoverUnknown =
         !report.host().covered().orElse(false)
@@ -96,7 +97,7 @@ final class ClusterSummary {
     List<Guest> moving =
         started.stream()
             .filter(
-                it -> it.state() == Guest.State.MIGRATING || it.state() == Guest.State.MOVING_COLD)
+                it -> it.state() == GuestState.MIGRATING || it.state() == GuestState.MOVING_COLD)
             .toList();
     if (moving.isEmpty()) {
       return "Still checking whether all guests run, and could fail over";
@@ -109,7 +110,7 @@ final class ClusterSummary {
   }
 
   private static boolean runs(Guest guest) {
-    return guest.state().runs() || guest.state() == Guest.State.ACTIVE;
+    return guest.state().runs() || guest.state() == GuestState.ACTIVE;
   }
 
   private boolean mayLackGuests() {
@@ -136,7 +137,7 @@ final class ClusterSummary {
             .collect(Collectors.groupingBy(Guest::state, TreeMap::new, Collectors.counting()))
             .entrySet()
             .stream()
-            .map(state -> state.getValue() + " " + GuestText.state(state.getKey()))
+            .map(state -> state.getValue() + " " + state.getKey().displayName())
             .collect(Collectors.joining(", "));
     return "%s of %s %s %s (%s)"
         .formatted(running, count, noun, running == 1 || count == 1 ? "runs" : "run", others);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.fault.Remedy;
@@ -11,7 +12,6 @@ import dev.leasehold.report.GuestText;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report.Absence;
 import dev.leasehold.report.Report.Guest;
-import dev.leasehold.report.Report.Guest.State;
 import dev.leasehold.report.status.Headline.Level;
 import java.time.Instant;
 import java.util.Collections;
@@ -35,16 +35,16 @@ public record HostAbsent(String id, Absence host, List<Guest> guests, List<Probl
     return "absence of " + member.hostId() + " in generation " + member.generation();
   }
 
-  private List<Guest> select(State... states) {
+  private List<Guest> select(GuestState... states) {
     return guests.stream().filter(it -> List.of(states).contains(it.state())).toList();
   }
 
   private List<Guest> restarting() {
-    return select(State.FAILING_OVER, State.WAITING_FOR_HOST);
+    return select(GuestState.FAILING_OVER, GuestState.WAITING_FOR_HOST);
   }
 
   private List<Guest> unfenced() {
-    return select(State.WAITING_FOR_FENCING);
+    return select(GuestState.WAITING_FOR_FENCING);
   }
 
   private boolean has(ProblemKind kind) {
@@ -113,7 +113,7 @@ public record HostAbsent(String id, Absence host, List<Guest> guests, List<Probl
     add(text, stayingDown(), "will not restart automatically", "will not restart automatically");
     add(
         text,
-        select(State.UNKNOWN).stream().filter(it -> !stayingDown().contains(it)).toList(),
+        select(GuestState.UNKNOWN).stream().filter(it -> !stayingDown().contains(it)).toList(),
         "is in an unknown state",
         "are in an unknown state");
     return ProblemText.oneLine(text.toString());
@@ -135,8 +135,8 @@ public record HostAbsent(String id, Absence host, List<Guest> guests, List<Probl
     return guests.stream()
         .filter(
             it ->
-                it.state() == State.FAILED
-                    || (it.state() == State.UNKNOWN && hasFailed && it.ha() != Guest.Ha.ON))
+                it.state() == GuestState.FAILED
+                    || (it.state() == GuestState.UNKNOWN && hasFailed && it.ha() != Guest.Ha.ON))
         .toList();
   }
 
@@ -144,7 +144,7 @@ public record HostAbsent(String id, Absence host, List<Guest> guests, List<Probl
     return switch (host.kind()) {
       case UNRESPONSIVE -> "is unresponsive";
       case DOWN -> "is down";
-      case OFFLINE -> select(State.WAITING_FOR_HOST).isEmpty() ? "is offline" : "was shut down";
+      case OFFLINE -> select(GuestState.WAITING_FOR_HOST).isEmpty() ? "is offline" : "was shut down";
       case REJOINED -> "has joined anew without its guests";
     };
   }
@@ -153,7 +153,7 @@ public record HostAbsent(String id, Absence host, List<Guest> guests, List<Probl
   public Optional<Remedy> remedy() {
     boolean waitsForLeases =
         host.kind() != Absence.Kind.OFFLINE
-            && select(State.FAILING_OVER).stream().anyMatch(it -> it.failoverAt().isPresent());
+            && select(GuestState.FAILING_OVER).stream().anyMatch(it -> it.failoverAt().isPresent());
     if (waitsForLeases || !unfenced().isEmpty() || has(ProblemKind.FENCE_FAILED)) {
       long hostId = host.member().hostId();
       return Optional.of(
@@ -187,7 +187,7 @@ public record HostAbsent(String id, Absence host, List<Guest> guests, List<Probl
     if (!unfenced().isEmpty() || has(ProblemKind.FENCE_FAILED)) {
       news.add("fencing");
     }
-    if (!select(State.FAILED).isEmpty()) {
+    if (!select(GuestState.FAILED).isEmpty()) {
       news.add("guests stay down");
     }
     return news;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.fault.Problem;
@@ -293,7 +294,7 @@ public final class HostStatus {
       return report;
     }
     Predicate<Report.Guest> isLeftOut =
-        it -> isRunningHealthy(it) || (isUnread && it.state() == Report.Guest.State.UNKNOWN);
+        it -> isRunningHealthy(it) || (isUnread && it.state() == GuestState.UNKNOWN);
     String ownName = report.host().name();
     return report.with(
         report.guests().stream()

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
@@ -87,8 +88,8 @@ public final class Incidents {
   private static boolean isStranded(Guest guest, Absence host) {
     return guest.host().equals(host.name())
         && !guest.hasProcess()
-        && guest.state() != Guest.State.STOPPED
-        && (guest.state() != Guest.State.FAILED || host.kind() != Absence.Kind.REJOINED);
+        && guest.state() != GuestState.STOPPED
+        && (guest.state() != GuestState.FAILED || host.kind() != Absence.Kind.REJOINED);
   }
 
   /** Returns the id of the incident in which a host is absent. */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.verdict;
 
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
-import dev.leasehold.report.Report.Guest.State;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -42,7 +42,7 @@ public record RecordedGuests(Optional<Report> report) {
 
   /** Whether the guest is known to be paused, for example by {@code virsh suspend}. */
   public boolean isPaused(String guest) {
-    return named(guest).anyMatch(it -> it.state() == State.PAUSED);
+    return named(guest).anyMatch(it -> it.state() == GuestState.PAUSED);
   }
 
   /** Whether the guest has high availability, so that nobody is advised to start it by hand. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.json;
 
+import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -41,7 +42,7 @@ class ReportJsonTest {
         new Report.Guest(
             "web2",
             Optional.of(new UUID(3, 4)),
-            Report.Guest.State.RUNNING,
+            GuestState.RUNNING,
             "kvm2",
             true,
             Report.Guest.Ha.ON,
@@ -146,7 +147,7 @@ class ReportJsonTest {
 """);
     assertThat(report.guests())
         .extracting(Report.Guest::state)
-        .containsExactly(Report.Guest.State.UNKNOWN);
+        .containsExactly(GuestState.UNKNOWN);
     assertThat(text(report))
         .contains(
             "\"tolerance_seconds\":900,", "\"leases_free_seconds\":null", "\"deleted_guests\":[]");

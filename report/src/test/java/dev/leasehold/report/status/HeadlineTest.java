@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
+import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.fault.Problem;
@@ -13,7 +14,6 @@ import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Absence;
 import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.Report.Guest.Ha;
-import dev.leasehold.report.Report.Guest.State;
 import dev.leasehold.report.status.Headline.Level;
 import dev.leasehold.report.verdict.LeaseUsage;
 import java.time.Instant;
@@ -30,7 +30,7 @@ class HeadlineTest {
       ProblemKind.HOST_OFFLINE.problem().with(Field.HOST, "kvm2");
   private static final Problem SLOW = ProblemKind.STORAGE_SLOW.problem();
 
-  private static Guest guest(String name, State state, String host, Ha ha) {
+  private static Guest guest(String name, GuestState state, String host, Ha ha) {
     return new Guest(name, Optional.empty(), state, host, true, ha, Optional.empty(), "");
   }
 
@@ -40,14 +40,14 @@ class HeadlineTest {
   }
 
   /** A cluster in which db runs on kvm1, and web has the given state on kvm2. */
-  private static Report.Builder cluster(State web, Ha ha) {
+  private static Report.Builder cluster(GuestState web, Ha ha) {
     Report.Builder report = new Report.Builder("kvm1");
-    report.addGuest(guest("db", State.RUNNING, "kvm1", Ha.ON));
+    report.addGuest(guest("db", GuestState.RUNNING, "kvm1", Ha.ON));
     report.addGuest(guest("web", web, "kvm2", ha));
     return report;
   }
 
-  private static Headline headline(State web, Ha ha, Problem... problems) {
+  private static Headline headline(GuestState web, Ha ha, Problem... problems) {
     Report.Builder report = cluster(web, ha);
     report.covered(true);
     List.of(problems).forEach(report::addProblem);
@@ -56,19 +56,19 @@ class HeadlineTest {
 
   @Test
   void onlyAClusterThatCanLoseAnyHostIsGreen() {
-    assertThat(headline(State.RUNNING, Ha.ON))
+    assertThat(headline(GuestState.RUNNING, Ha.ON))
         .isEqualTo(new Headline(Level.OK, "All 2 guests run, and any one host may fail", true));
-    assertThat(headline(State.RUNNING, Ha.OFF).line()).endsWith("may fail, but 1 guest has no HA");
-    assertThat(headline(State.STOPPED, Ha.ON).line()).startsWith("The only started guest runs");
-    for (State state :
+    assertThat(headline(GuestState.RUNNING, Ha.OFF).line()).endsWith("may fail, but 1 guest has no HA");
+    assertThat(headline(GuestState.STOPPED, Ha.ON).line()).startsWith("The only started guest runs");
+    for (GuestState state :
         EnumSet.complementOf(
             EnumSet.of(
-                State.RUNNING,
-                State.STOPPING,
-                State.MIGRATING,
-                State.MOVING_COLD,
-                State.STOPPED,
-                State.ACTIVE))) {
+                GuestState.RUNNING,
+                GuestState.STOPPING,
+                GuestState.MIGRATING,
+                GuestState.MOVING_COLD,
+                GuestState.STOPPED,
+                GuestState.ACTIVE))) {
       assertThat(headline(state, Ha.ON).level()).as("%s", state).isNotEqualTo(Level.OK);
       assertThat(headline(state, Ha.OFF).level()).as("%s", state).isNotEqualTo(Level.OK);
     }
@@ -76,10 +76,31 @@ class HeadlineTest {
 
   @Test
   void aGuestThatIsBeingStoppedOrMovedCountsAsRunning() {
-    for (State state : List.of(State.STOPPING, State.MIGRATING, State.MOVING_COLD)) {
-      assertThat(headline(state, Ha.ON)).isEqualTo(headline(State.RUNNING, Ha.ON));
+    for (GuestState state : List.of(GuestState.STOPPING, GuestState.MIGRATING, GuestState.MOVING_COLD)) {
+      assertThat(headline(state, Ha.ON)).isEqualTo(headline(GuestState.RUNNING, Ha.ON));
       assertThat(guest("web", state, "kvm2", Ha.ON).hasProcess()).isTrue();
     }
+  }
+
+  @Test
+  void aGuestWhoseDiskHangsKeepsItsStateButIsNotCalledWell() {
+    Problem hangs =
+        ProblemKind.DISK_UNAVAILABLE
+            .ofGuest("db")
+            .with(Field.FILE, "/nas/db")
+            .because("its writes hang");
+    Report.Builder report = cluster(GuestState.RUNNING, Ha.ON);
+    report.addProblem(hangs);
+
+    assertThat(report.build().guests())
+        .map(it -> it.state() + " " + it.cause())
+        .containsExactly("RUNNING DISK UNAVAILABLE: its writes hang", "RUNNING ");
+    assertThat(headline(GuestState.RUNNING, Ha.ON, hangs))
+        .isEqualTo(
+            new Headline(
+                Level.CRITICAL,
+                "GUESTS DOWN: guest db cannot use its disk /nas/db: its writes hang",
+                false));
   }
 
   @Test
@@ -89,22 +110,22 @@ class HeadlineTest {
             .ofGuest("web")
             .with(Field.HOST, "kvm2")
             .because("it still runs");
-    Headline headline = headline(State.STOPPING, Ha.ON, overdue);
+    Headline headline = headline(GuestState.STOPPING, Ha.ON, overdue);
     assertThat(headline.level()).isEqualTo(Level.WARNING);
     assertThat(headline.line()).contains("web on host kvm2 has not shut down");
   }
 
   @Test
   void coverIsNotClaimedBeforeTheFailoverCheckHasProvedIt() {
-    Report report = cluster(State.RUNNING, Ha.ON).build();
+    Report report = cluster(GuestState.RUNNING, Ha.ON).build();
     Headline unchecked = Headline.of(USAGE, List.of(), Optional.of(report));
     assertThat(unchecked.line())
         .isEqualTo("Still checking whether all guests run, and could fail over");
     assertThat(unchecked.level()).isNotEqualTo(Level.OK);
-    Report moving = cluster(State.MIGRATING, Ha.ON).build();
+    Report moving = cluster(GuestState.MIGRATING, Ha.ON).build();
     assertThat(Headline.of(USAGE, List.of(), Optional.of(moving)).line())
         .isEqualTo("Guest web is being moved, and no guest is known to be down");
-    assertThat(headline(State.UNKNOWN, Ha.ON).line()).contains("(1 unknown), and it is not known");
+    assertThat(headline(GuestState.UNKNOWN, Ha.ON).line()).contains("(1 unknown), and it is not known");
   }
 
   @Test
@@ -114,7 +135,7 @@ class HeadlineTest {
             .problem()
             .with(Field.HOST, "kvm1")
             .withSeverity(Severity.NOTICE);
-    Headline headline = headline(State.RUNNING, Ha.BLOCKED, notice);
+    Headline headline = headline(GuestState.RUNNING, Ha.BLOCKED, notice);
     assertThat(headline.line()).endsWith("but not all would fail over if kvm1 or kvm2 failed");
     assertThat(headline.level()).isEqualTo(Level.NOTICE);
   }
@@ -122,7 +143,7 @@ class HeadlineTest {
   @Test
   void aHostWithoutRecordsMayHaveFurtherGuests() {
     Problem without = ProblemKind.HOST_WITHOUT_HA.problem().with(Field.HOST, "kvm3");
-    assertThat(headline(State.RUNNING, Ha.ON, without).line())
+    assertThat(headline(GuestState.RUNNING, Ha.ON, without).line())
         .startsWith("All 2 known guests run, but host kvm3 keeps no records");
   }
 
@@ -130,14 +151,14 @@ class HeadlineTest {
   void aMissingKeyIsOneProblem() {
     Problem outage = ProblemKind.OUTAGE_NOT_SURVIVED.problem().because("no key");
     Problem failover = ProblemKind.FAILOVER_FAILS.problem().because("no key");
-    assertThat(headline(State.RUNNING, Ha.ON, outage, failover).line())
+    assertThat(headline(GuestState.RUNNING, Ha.ON, outage, failover).line())
         .contains("failover does not work: no key")
         .doesNotContain("more problem");
   }
 
   @Test
   void aGuestThatIsDownIsCritical() {
-    Report.Builder report = cluster(State.FAILED, Ha.ON);
+    Report.Builder report = cluster(GuestState.FAILED, Ha.ON);
     report.addAbsence(absence(Absence.Kind.DOWN, List.of()));
     Headline headline =
         Headline.of(USAGE, List.of(SLOW, DOWN, OFFLINE), Optional.of(report.build()));
@@ -153,7 +174,7 @@ class HeadlineTest {
     Report.Builder report = new Report.Builder("kvm1");
     report.addGuest(
         new Guest(
-            "web", Optional.empty(), State.FAILING_OVER, "kvm2", true, Ha.ON, Optional.of(at), ""));
+            "web", Optional.empty(), GuestState.FAILING_OVER, "kvm2", true, Ha.ON, Optional.of(at), ""));
     report.addAbsence(absence(Absence.Kind.UNRESPONSIVE, List.of("kvm1")));
     // A delta lease may have only the beginning of a name.
     List<Problem> problems =
@@ -169,25 +190,25 @@ class HeadlineTest {
   @Test
   void aMuteChangesTheExitCodeButNotTheFacts() {
     Problem muted = DOWN.with(Field.MUTED, Instant.EPOCH);
-    Headline headline = headline(State.FAILED, Ha.ON, muted);
+    Headline headline = headline(GuestState.FAILED, Ha.ON, muted);
     assertThat(headline.isSuccess()).isTrue();
     assertThat(headline.level()).isEqualTo(Level.NOTICE);
     assertThat(headline.line()).contains("1 of 2 guests runs");
 
     Problem removed = ProblemKind.IMAGE_REMOVED.problem().with(Field.MUTED, Instant.EPOCH);
-    assertThat(headline(State.RUNNING, Ha.ON, removed).line()).startsWith("An alarm is muted");
+    assertThat(headline(GuestState.RUNNING, Ha.ON, removed).line()).startsWith("An alarm is muted");
   }
 
   @Test
   void dangerToDisksComesBeforeGuestsThatAreDown() {
-    assertThat(headline(State.FAILED, Ha.ON, DOWN, ProblemKind.SPLIT_BRAIN.problem()).line())
+    assertThat(headline(GuestState.FAILED, Ha.ON, DOWN, ProblemKind.SPLIT_BRAIN.problem()).line())
         .startsWith("NOT PROTECTED: SPLIT BRAIN");
   }
 
   @Test
   void aHostThatIsNotReadyFailsAlthoughThatIsOnlyANotice() {
     Problem joining = ProblemKind.NOT_READY.problem().because("it is joining");
-    assertThat(headline(State.RUNNING, Ha.ON, SLOW, joining))
+    assertThat(headline(GuestState.RUNNING, Ha.ON, SLOW, joining))
         .isEqualTo(
             new Headline(Level.WARNING, "NOT READY: it is joining (and 1 more problem)", false));
   }
@@ -202,21 +223,21 @@ class HeadlineTest {
 
   @Test
   void aFailedGuestWithoutHaIsAWarning() {
-    assertThat(headline(State.FAILED, Ha.OFF).level()).isEqualTo(Level.WARNING);
+    assertThat(headline(GuestState.FAILED, Ha.OFF).level()).isEqualTo(Level.WARNING);
   }
 
   @Test
   void twoHostsMayDisagreeOnHowBadOneProblemIs() {
     Problem there = ProblemKind.OUTAGE_NOT_SURVIVED.ofStore("/leases").because("no answer");
     Problem here = there.withSeverity(Severity.NOTICE);
-    Headline headline = headline(State.RUNNING, Ha.ON, here, there.with(Field.REPORTED_BY, "kvm2"));
+    Headline headline = headline(GuestState.RUNNING, Ha.ON, here, there.with(Field.REPORTED_BY, "kvm2"));
     assertThat(headline.level()).isEqualTo(Level.WARNING);
     assertThat(headline.line()).contains("on kvm2: an outage").doesNotContain("more problem");
   }
 
   @Test
   void aHostThatIsBackUnderAnotherHostIdIsFencedByThatId() {
-    Report.Builder report = cluster(State.WAITING_FOR_FENCING, Ha.ON);
+    Report.Builder report = cluster(GuestState.WAITING_FOR_FENCING, Ha.ON);
     report.addAbsence(absence(Absence.Kind.REJOINED, List.of()));
     Incident incident = new Incidents(List.of(), Optional.of(report.build())).all().getFirst();
     assertThat(incident.summary())

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.verdict;
 
+import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.Heartbeat.Mark;
@@ -12,7 +13,6 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
-import dev.leasehold.report.Report.Guest.State;
 import dev.leasehold.report.verdict.HostAge.Known;
 import java.time.Duration;
 import java.time.Instant;
@@ -29,7 +29,7 @@ class RecordedGuestsTest {
 
   private final Report.Builder report = new Report.Builder("kvm2");
 
-  private void guest(String name, State state, String host, String cause) {
+  private void guest(String name, GuestState state, String host, String cause) {
     report.addGuest(
         new Guest(
             name,
@@ -43,7 +43,7 @@ class RecordedGuestsTest {
   }
 
   private void down(String guest, String cause) {
-    guest(guest, State.FAILED, "kvm1", cause);
+    guest(guest, GuestState.FAILED, "kvm1", cause);
     report.addProblem(
         ProblemKind.GUEST_DOWN
             .problem()
@@ -85,15 +85,15 @@ class RecordedGuestsTest {
 
   @Test
   void nobodyIsToldToStartAGuestThatRunsOrIsBeingRestarted() {
-    guest("moved", State.RUNNING, "kvm2", "");
+    guest("moved", GuestState.RUNNING, "kvm2", "");
     assertThat(status(kvm1(Liveness.DEAD, 200), "moved")).isEmpty();
-    guest("web", State.FAILING_OVER, "kvm1", "");
+    guest("web", GuestState.FAILING_OVER, "kvm1", "");
     assertThat(status(kvm1(Liveness.DEAD, 200), "moved", "web")).isEmpty();
   }
 
   @Test
   void theLeasesGiveTheAdviceForAGuestWithoutAState() {
-    guest("moved", State.RUNNING, "kvm2", "");
+    guest("moved", GuestState.RUNNING, "kvm2", "");
     assertThat(status(kvm1(Liveness.DEAD, 200), "moved", "plain"))
         .startsWith("GUESTS DOWN: host kvm1 is down; the disks of guest plain are free since ")
         .endsWith("then start it on another host\n");

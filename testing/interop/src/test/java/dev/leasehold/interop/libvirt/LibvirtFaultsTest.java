@@ -300,7 +300,12 @@ class LibvirtFaultsTest {
       assertThat(cluster.awaitEvent("a", "disk_unavailable", "stuck")).contains("stuck.raw");
       assertThat(problems(cluster.report("a"), "disk_unavailable", "storage"))
           .containsOnly(LibvirtLab.IMAGES);
-      cluster.awaitState("stuck", "disk_unavailable");
+      for (String host : List.of("a", "b")) {
+        cluster.awaitReport(
+            host,
+            "the fault in the guest's row",
+            it -> guest(it, "stuck").path("cause").asText().startsWith("DISK UNAVAILABLE"));
+      }
       assertThat(lab.leasehold("b", "why", "stuck").failed().output())
           .containsIgnoringWhitespaces(
               "guest stuck cannot use its disk", "reboot --force --no-sync");
@@ -309,6 +314,10 @@ class LibvirtFaultsTest {
     }
 
     cluster.awaitEnd("a", "disk_unavailable", "stuck");
+    cluster.awaitReport(
+        "b",
+        "a row without the fault",
+        it -> !guest(it, "stuck").path("cause").asText().startsWith("DISK UNAVAILABLE"));
     cluster.awaitState("stuck", "running");
     assertThat(cluster.processes("stuck")).containsExactly("a");
   }
