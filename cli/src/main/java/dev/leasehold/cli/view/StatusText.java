@@ -30,7 +30,7 @@ import java.util.stream.Stream;
 /** The lines of {@code status}. */
 public final class StatusText {
   private static final String NOT_CURRENT = "NOT CURRENT";
-  private static final int MAX_NAMES = 60;
+  
 
   private static final String NOBODY =
       "none configured: nothing resets this host if a process cannot be killed";
@@ -134,10 +134,11 @@ public final class StatusText {
       text.append(line(isJoined ? "this host" : "daemon", daemon(view)));
       String resumed = view.report().daemon().resumed();
       text.append(isJoined && !resumed.isEmpty() ? line("daemon", resumed) : "");
-      others(text, view);
-      view.report().losses().stream()
-          .filter(it -> !it.isOver())
-          .forEach(it -> text.append(stopped(it)));
+      for (DaemonSpace space : view.report().daemon().lockspaces()) {
+        if (!view.store().here().equals(Optional.of(space))) {
+          text.append(line("also in", nameOf(space) + ": " + health(space)));
+        }
+      }
     }
     // An empty directory may be the mount point of a share that is not mounted.
     if (view.fault().isEmpty() && (all || view.store().lockspace().isEmpty())) {
@@ -157,16 +158,6 @@ public final class StatusText {
     return String.format("%-17s%s%n", label, message);
   }
 
-  /** A line that says what became of a holder of a lost lockspace. */
-  private static String stopped(StatusDocument.Loss loss) {
-    String name = loss.holder().describe();
-    String end =
-        loss.ended()
-            .map(at -> "ended at " + ClockTime.of(at, HostPorts.clock().wallTime()))
-            .orElse(loss.outcome().text());
-    String who = Printable.line(name.isEmpty() ? "a process" : name);
-    return line("stopped", "%s (pid %d), %s".formatted(who, loss.pid(), end));
-  }
 
   /** The daemon's state in the directory, or why it could not be queried. */
   private static String daemon(View view) {
@@ -178,36 +169,21 @@ public final class StatusText {
     return view.store()
         .here()
         .map(StatusText::health)
-        .orElseGet(() -> joining(daemon, view.directory()));
-  }
-
-  private static String joining(StatusDocument.DaemonState daemon, LeaseDirectory directory) {
-    return daemon.lockspaces().stream()
-        .filter(space -> isIn(space, directory))
-        .findFirst()
-        .map(space -> "joins this directory as host id " + space.hostId())
         .orElse("has not joined this directory");
   }
 
-  private static boolean isIn(DaemonSpace space, LeaseDirectory directory) {
-    return space.path().equals(directory.lockspacePath());
-  }
 
-  /** Describes the state of a lockspace in words that fit beside a label. */
+
+  /** Describes the state of a lockspace. Its incident says what follows from a bad state. */
   private static String health(DaemonSpace space) {
     String id = "host id " + space.hostId();
     long ago = space.unrenewed().toSeconds();
-    String lost = space.lostAt(HostPorts.clock().wallTime());
-    return switch (space.health()) {
-      case JOINING -> id + ", is being joined";
-      case LEAVING -> id + ", is being left, renewed " + ago + " s ago";
-      case WELL -> id + ", renewed " + ago + " s ago, its leases are good until " + lost;
-      case MISSING -> "ITS FILE IS GONE: " + id + ", renewed " + ago + " s ago";
-      case FAILING -> id + ", RENEWALS FAIL, renewed " + ago + " s ago, lost at " + lost;
-      case OUTAGE -> id + ", not renewed for " + ago + " s, kept through a storage outage";
-      case AT_RISK -> "AT RISK: " + id + ", not renewed for " + ago + " s, leases lost at " + lost;
-      case LOST -> "LOST: " + id + ", not renewed for " + ago + " s, holders are being ended";
-    };
+    if (space.health() == Health.WELL) {
+      String lost = space.lostAt(HostPorts.clock().wallTime());
+      return id + ", renewed " + ago + " s ago, its leases are good until " + lost;
+    }
+    String state = space.health().name().replace('_', ' ') + ": " + id;
+    return space.health() == Health.JOINING ? state : state + ", renewed " + ago + " s ago";
   }
 
   /**
@@ -227,29 +203,6 @@ public final class StatusText {
     return NOBODY;
   }
 
-  /**
-   * Appends the daemon's other lockspaces: one line for each unhealthy one, and one for the rest.
-   */
-  private static void others(StringBuilder text, View view) {
-    LeaseDirectory directory = view.directory();
-    List<String> well = new ArrayList<>();
-    for (DaemonSpace space : view.report().daemon().lockspaces()) {
-      if (view.store().here().map(DaemonSpace::name).equals(Optional.of(space.name()))
-          || isIn(space, directory)) {
-        continue;
-      }
-      if (space.health() == Health.WELL) {
-        well.add(nameOf(space));
-      } else {
-        text.append(line("lockspace", nameOf(space) + ": " + health(space)));
-      }
-    }
-    if (!well.isEmpty()) {
-      String names = well.stream().sorted().collect(Collectors.joining(", "));
-      String message = names.length() <= MAX_NAMES ? names : well.size() + " lockspaces";
-      text.append(line("also renewed", message));
-    }
-  }
 
   /** Names a lockspace for people. The lockspace of a lease store is named by the store's path. */
   private static String nameOf(DaemonSpace space) {
@@ -353,9 +306,10 @@ public final class StatusText {
   /** Adds the row of one holder. */
   private static void row(Table table, LeaseLine lease, Holding holding, View view) {
     HolderLine line = holding.holder();
+    String mark = holding.host().filter(view::belongsToDaemon).isPresent() ? " here" : "";
     table.row(
         view.state(lease).text(),
-        line.isLocal() ? "here" : Long.toUnsignedString(line.hostId()) + mark(holding, view),
+        line.isLocal() ? "here" : Long.toUnsignedString(line.hostId()) + mark,
         holding.pid().map(Object::toString).orElse("-"),
         holding.sinceText(),
         lease.title(),
@@ -372,19 +326,4 @@ public final class StatusText {
         .filter(name -> !name.isEmpty());
   }
 
-  /** The suffix of a host id, which marks this host's daemon and leases that are in danger. */
-  private static String mark(Holding holding, View view) {
-    if (view.store().here().isEmpty() || holding.host().isEmpty()) {
-      return "";
-    }
-    SeenHost host = holding.host().get();
-    if (view.belongsToDaemon(host)) {
-      return switch (view.store().here().get().health()) {
-        case AT_RISK -> " AT RISK";
-        case LOST -> " LOST";
-        case JOINING, WELL, MISSING, FAILING, OUTAGE, LEAVING -> " here";
-      };
-    }
-    return host.isUnresponsive() ? " " + host.stateText() : "";
-  }
 }

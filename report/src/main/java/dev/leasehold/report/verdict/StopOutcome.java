@@ -21,10 +21,6 @@ public enum StopOutcome {
     this.more = more;
   }
 
-  /** Returns the words that follow one holder's name. */
-  public String text() {
-    return one;
-  }
 
   /** For example {@code guests db2 and web1 were stopped}. */
   public String describe(HolderNames those) {

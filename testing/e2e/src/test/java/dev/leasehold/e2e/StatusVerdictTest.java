@@ -156,13 +156,10 @@ class StatusVerdictTest {
           .containsPattern("^LEASES LOST since " + CLOCK + ": no renewal has succeeded");
       // Why it cannot join again is known a moment later.
       box.pollUntil(out -> isOnPage(all, first(out)), status(box, "--no-wait"));
-      String pid = "(pid " + guest.pid() + ")";
       // The daemon may forget its lease a moment later.
-      assertThat(
-              box.pollUntil(
-                  out -> out.contains("ended at") && !out.contains("exclusive"),
-                  status(box, "--all", "--no-wait")))
-          .containsPattern("\nstopped +guest web1 " + Pattern.quote(pid) + ", ended at " + CLOCK);
+      box.pollUntil(
+          out -> out.contains("guest web1 was stopped") && !out.contains("exclusive"),
+          status(box, "--all", "--no-wait"));
       assertThat(box.start("why", "web1", "--lease-dir", "" + box.leases()).code()).isNotZero();
 
       try (FileChannel file = FileChannel.open(box.lockspace(), StandardOpenOption.WRITE)) {
