@@ -46,7 +46,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
   }
 
   /** When the lease was acquired, according to the holder note. */
-  Optional<Instant> noted() {
+  Optional<Instant> since() {
     return holder
         .note()
         .map(HolderNote::acquiredAt)
@@ -54,23 +54,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
         .map(Instant::ofEpochSecond);
   }
 
-  /** When the lease was acquired, if that is noted or can be estimated. */
-  Optional<Instant> since() {
-    return noted().or(() -> host.flatMap(this::estimatedSince));
-  }
 
-  /**
-   * Estimates the time of the acquisition from the owner's clock, which its last renewal shows. The
-   * estimate is as exact as the age of that renewal.
-   */
-  private Optional<Instant> estimatedSince(SeenHost seen) {
-    if (holder.acquired() == 0 // the time is not known
-        || seen.age().known() == Known.AT_LEAST
-        || seen.timestamp() < holder.acquired()) {
-      return Optional.empty();
-    }
-    return Optional.of(now.minusSeconds(seen.age().age() + seen.timestamp() - holder.acquired()));
-  }
 
   /** The holder's label as text: a command line or {@code guest NAME}. */
   Optional<String> who() {
@@ -104,8 +88,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
         who(),
         Optional.empty(),
         Optional.empty(),
-        since(),
-        noted().isPresent());
+        since(), /* sinceExact= */ true);
   }
 
   /** The name of its host for people, from the host's record and the note. */
@@ -117,8 +100,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
 
   /** The time of the acquisition, with the date if that is not today's; "-" if it is not known. */
   String sinceText() {
-    String about = noted().isPresent() ? "" : "about ";
-    return since().map(at -> about + ClockTime.of(at, now)).orElse("-");
+    return since().map(at -> ClockTime.of(at, now)).orElse("-");
   }
 
   /** A sentence that says who uses {@code subject}, where and since when. */
@@ -179,6 +161,6 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
       return WhyAnswer.critical(message, remedy(host.get(), view));
     }
     String then = host.get().afterDeath(start, view.hosts());
-    return then.equals(start) ? WhyAnswer.ok(message, then) : WhyAnswer.warning(message, then);
+    return host.get().age().isFenced() ? WhyAnswer.ok(message, then) : WhyAnswer.warning(message, then);
   }
 }

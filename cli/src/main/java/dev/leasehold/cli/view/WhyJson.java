@@ -72,6 +72,6 @@ final class WhyJson {
         line.note().filter(HolderNote::guest).isPresent(),
         holding.pid(),
         holding.since(),
-        holding.noted().isPresent());
+        holding.since().isPresent());
   }
 }

@@ -85,7 +85,8 @@ public record HostAge(Heartbeat heartbeat, Known known, Instant lastHeartbeat) {
         lastHeartbeat);
   }
 
-  private boolean isFenced() {
+  /** Whether the host is confirmed as fenced, so that none of its guests runs any more. */
+  public boolean isFenced() {
     return heartbeat.liveness() == Liveness.FENCED;
   }
 

@@ -391,7 +391,7 @@ public record SeenHost(
    * @param hosts all hosts of the lockspace
    */
   public String afterDeath(String start, List<SeenHost> hosts) {
-    if (age.deadAfter() == 0) {
+    if (age.isFenced()) {
       return start;
     }
     String off =
