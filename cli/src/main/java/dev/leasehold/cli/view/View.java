@@ -40,11 +40,6 @@ import java.util.stream.Stream;
 public final class View {
   private static final long POLL_MILLIS = 500;
 
-  /**
-   * How long the creation lease of a device must be held to count as stuck. Creating or removing a
-   * lease on the device holds it only for milliseconds.
-   */
-  private static final Duration GUARD_STUCK = Duration.ofSeconds(2);
 
   private final Reports reports;
   private final Terminal terminal;
@@ -283,25 +278,5 @@ public final class View {
     return lease.holders().stream().map(this::holding).filter(Holding::holds).toList();
   }
 
-  /**
-   * The holders that are stuck on the creation lease of a device, and so block the creation of
-   * other leases. A dead host does not count, because its lease can be taken over. This may wait
-   * for {@link #GUARD_STUCK}.
-   */
-  List<Holding> stuckGuard() throws Failure {
-    String guard = directory().store().creationLease().orElse("");
-    List<Holding> before = guard.isEmpty() ? List.of() : holdersNow(guard);
-    if (before.isEmpty() || !HostPorts.pause().sleep(GUARD_STUCK)) {
-      return List.of();
-    }
-    return holdersNow(guard).stream()
-        .filter(one -> before.getFirst().holder().acquired() == one.holder().acquired())
-        .filter(one -> one.host().filter(seen -> seen.liveness() == Liveness.DEAD).isEmpty())
-        .toList();
-  }
 
-  private List<Holding> holdersNow(String name) throws Failure {
-    View now = again(Detail.QUERY, new LeaseQuery(List.of(name), Optional.empty()));
-    return now.lease(name).map(this::holders).orElse(List.of());
-  }
 }

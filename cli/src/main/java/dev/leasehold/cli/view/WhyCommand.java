@@ -375,13 +375,7 @@ public final class WhyCommand extends Subcommand {
       List<Problem> full = new CopyOnWriteArrayList<>();
       view.read(() -> view.directory().store().full().ifPresent(full::add));
       full.forEach(it -> reasons.add(WhyAnswer.critical(it.cause(), it.remedy())));
-      for (Holding guard : view.stuckGuard()) {
-        String index = guard.use("the index of " + view.directory().displayPath(), view);
-        reasons.add(
-            WhyAnswer.critical(
-                "a start would time out, because no lease can be created: " + index,
-                "see whether a \"leasehold cleanup\" is stopped there"));
-      }
+      
     }
     reasons.addAll(foreignLocks(subject, leases, view));
     down.ifPresent(reasons::addFirst);

@@ -303,10 +303,6 @@ final class DeviceStore extends LeaseStore {
     return new DeviceRemoval(storage, path(), timeout);
   }
 
-  @Override
-  public Optional<String> creationLease() {
-    return Optional.of(ResourceIndex.LEASE_NAME.toString());
-  }
 
   // ---- records and checks ----
 

@@ -289,10 +289,6 @@ final class DirectoryStore extends LeaseStore {
     };
   }
 
-  @Override
-  public Optional<String> creationLease() {
-    return Optional.empty();
-  }
 
   // ---- records and checks ----
 

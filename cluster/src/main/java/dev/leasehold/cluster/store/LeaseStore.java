@@ -356,11 +356,6 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
    */
   public abstract LeaseRemover remover(Duration timeout);
 
-  /**
-   * The name of the lease that a host holds while it creates another lease; empty if this kind of
-   * store needs no such lease.
-   */
-  public abstract Optional<String> creationLease();
 
   // ---- records and checks ----
 

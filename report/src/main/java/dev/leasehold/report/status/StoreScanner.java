@@ -199,12 +199,10 @@ final class StoreScanner {
    */
   synchronized Optional<LeaseSearch> search(LeaseQuery query) {
 
-    Stream<String> guard = directory.store().creationLease().stream();
     if (head.filter(Head::hasAllNames).isEmpty() || fault.isPresent() || isStuck(mode.timeout)) {
       return Optional.empty();
     }
-    List<String> names = Stream.concat(head.get().names().stream(), guard).toList();
-    LeaseSearch job = new LeaseSearch(query, names, limits.records() / SEARCHES);
+    LeaseSearch job = new LeaseSearch(query, head.get().names(), limits.records() / SEARCHES);
     jobs.removeIf(LeaseSearch::isOver);
     jobs.add(job);
     start();
