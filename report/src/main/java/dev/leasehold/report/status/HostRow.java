@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
+import java.util.Set;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.ondisk.HostNames;
@@ -21,7 +22,7 @@ import java.util.Optional;
  *
  * @param own whether this host has written the record in this boot
  * @param run whether the record is that of a {@code leasehold run}
- * @param listed whether the record has a row in a list of hosts ({@link SeenHost#byHost})
+ * @param listed whether the record has a row in a list of hosts ({@link SeenHost#listed})
  * @param note what that row says beside the state; may be empty
  * @param seen the host from which this row was made. A command needs it to judge the leases of that
  *     host
@@ -48,15 +49,13 @@ public record HostRow(
 
   /** Returns a row for each host id of a store. */
   static List<HostRow> of(StoreReport store, Instant now) {
-    Map<SeenHost, List<SeenHost>> byHost = SeenHost.byHost(store.notRetired());
+    Set<SeenHost> listed = SeenHost.listed(store.notRetired());
     List<HostRow> rows = new ArrayList<>();
     for (SeenHost host : store.hosts()) {
       HostAge age = host.age();
       Liveness liveness = host.liveness();
       Optional<Long> seconds =
           Optional.of(age.age()).filter(_ -> liveness != Liveness.LEFT && !host.isDamaged());
-      List<SeenHost> former =
-          byHost.getOrDefault(host, List.of()).stream().filter(it -> !store.isHere(it)).toList();
       rows.add(
           new HostRow(
               host.hostId(),
@@ -75,15 +74,15 @@ public record HostRow(
               store.own().contains(host.hostId()),
               HostNames.isRun(host.signed()),
               store.retired().contains(host.hostId()),
-              liveness != Liveness.LEFT && (byHost.containsKey(host) || store.isHere(host)),
-              note(host, former, now),
+              liveness != Liveness.LEFT && (listed.contains(host) || store.isHere(host)),
+              note(host, now),
               host.fault(),
               host));
     }
     return rows;
   }
 
-  private static String note(SeenHost host, List<SeenHost> former, Instant now) {
+  private static String note(SeenHost host, Instant now) {
     List<String> notes = new ArrayList<>();
     host.fault().ifPresent(notes::add);
     if (HostNames.isRun(host.signed())) {
@@ -92,7 +91,6 @@ public record HostRow(
     if (host.isUnresponsive()) {
       notes.add("last heartbeat " + host.renewed("more than ") + host.free(now));
     }
-    former.forEach(record -> notes.add(record.asFormer(now)));
     return String.join("; ", notes);
   }
 }

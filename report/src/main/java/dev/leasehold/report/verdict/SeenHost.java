@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.verdict;
 
+import java.util.HashSet;
+import java.util.Set;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.fault.Problem;
@@ -315,33 +317,25 @@ public record SeenHost(
   }
 
   /**
-   * Groups the records of a lockspace by host, for a list with one row for each host. A host that
+   * Picks the records of a lockspace for a list with one row for each host. A host that
    * is a virtual machine takes another host id after a power cut, and leaves its former record
    * behind. Records that are renewed always have rows of their own, so a clone whose original still
    * runs is listed twice. So does each {@code leasehold run}, each damaged record, and each record
    * whose name does not {@linkplain HostNames#identifiesHost identify its host}.
-   *
-   * @return for each record that has a row, by rising host id, the former records of that host
-   *     whose leases are not free yet
    */
-  public static SequencedMap<SeenHost, List<SeenHost>> byHost(List<SeenHost> hosts) {
+  public static Set<SeenHost> listed(List<SeenHost> hosts) {
     Map<String, SeenHost> newest = new HashMap<>();
     hosts.stream()
         .filter(SeenHost::identifiesHost)
         .forEach(host -> newest.merge(host.name(), host, SeenHost::usedLast));
-    SequencedMap<SeenHost, List<SeenHost>> rows =
-        new TreeMap<>(Comparator.comparingLong(SeenHost::hostId));
+    Set<SeenHost> rows = new HashSet<>();
     for (SeenHost host : hosts) {
       SeenHost last = newest.getOrDefault(host.name(), host);
       boolean isFormer =
           host.identifiesHost()
               && host.liveness != Liveness.ALIVE
               && (host.liveness != Liveness.UNKNOWN || last.liveness == Liveness.ALIVE);
-      SeenHost row = isFormer ? last : host;
-      List<SeenHost> former = rows.computeIfAbsent(row, _ -> new ArrayList<>());
-      if (row.hostId != host.hostId && !host.liveness.isGone()) {
-        former.add(host);
-      }
+      rows.add(isFormer ? last : host);
     }
     return rows;
   }
@@ -363,12 +357,6 @@ public record SeenHost(
     return !isDamaged() && HostNames.identifiesHost(signed);
   }
 
-  /** Describes a former record from {@link #byHost}, for the row of its host. */
-  public String asFormer(Instant now) {
-    return isUnresponsive()
-        ? age.free("the disks that it had before it rejoined are free", now)
-        : "an earlier lease of this host has not been seen to renew yet";
-  }
 
   /**
    * Says, for a table, when others can take an unresponsive host's disks; empty for other hosts.

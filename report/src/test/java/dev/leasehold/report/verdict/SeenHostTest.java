@@ -38,27 +38,21 @@ class SeenHostTest {
         id, "%016x.%s".formatted(id, name), 1, 1000, 10, state, time, Optional.empty());
   }
 
-  /** Each row as its host id, followed by the former host ids that it mentions. */
-  private static List<String> rows(SeenHost... hosts) {
-    return SeenHost.byHost(List.of(hosts)).entrySet().stream()
-        .map(
-            row ->
-                row.getKey().hostId()
-                    + " "
-                    + row.getValue().stream().map(SeenHost::hostId).toList())
-        .toList();
+  /** Returns the host ids that have rows. */
+  private static List<Long> rows(SeenHost... hosts) {
+    return SeenHost.listed(List.of(hosts)).stream().map(SeenHost::hostId).sorted().toList();
   }
 
   @Test
-  void aFormerHostIdIsMentionedUntilItsLeasesAreFree() {
+  void aFormerHostIdHasNoRow() {
     SeenHost other = host(2, "kvm2", Liveness.ALIVE, 3);
     SeenHost back = host(3, "kvm1", Liveness.ALIVE, 3);
     assertThat(rows(host(1, "kvm1", Liveness.UNKNOWN, 2), other, back))
-        .containsExactly("2 []", "3 [1]");
+        .containsExactly(2L, 3L);
     assertThat(rows(host(1, "kvm1", Liveness.UNRESPONSIVE, 70), other, back))
-        .containsExactly("2 []", "3 [1]");
+        .containsExactly(2L, 3L);
     assertThat(rows(host(1, "kvm1", Liveness.DEAD, 200), other, back))
-        .containsExactly("2 []", "3 []");
+        .containsExactly(2L, 3L);
   }
 
   @Test
@@ -106,7 +100,7 @@ class SeenHostTest {
   @Test
   void aCloneAndItsOriginalAreBothListed() {
     assertThat(rows(host(1, "kvm1", Liveness.ALIVE, 9), host(3, "kvm1", Liveness.ALIVE, 3)))
-        .containsExactly("1 []", "3 []");
+        .containsExactly(1L, 3L);
   }
 
   /** sanlock's daemon keeps ten characters of its host's name. */
@@ -114,7 +108,7 @@ class SeenHostTest {
   void aDeadHostIsNotHiddenBehindAnotherWhoseNameBeginsAlike() {
     SeenHost dead = ofSanlock(1, "kvm-prod-a01", Liveness.DEAD);
     SeenHost alive = ofSanlock(2, "kvm-prod-a02", Liveness.ALIVE);
-    assertThat(rows(dead, alive)).containsExactly("1 []", "2 []");
+    assertThat(rows(dead, alive)).containsExactly(1L, 2L);
     assertThat(dead.successor(List.of(dead, alive))).isEmpty();
   }
 
@@ -127,7 +121,7 @@ class SeenHostTest {
   @Test
   void aHostThatHasDiedTwiceIsListedOnce() {
     assertThat(rows(host(1, "kvm1", Liveness.DEAD, 900), host(3, "kvm1", Liveness.DEAD, 200)))
-        .containsExactly("3 []");
+        .containsExactly(3L);
   }
 
   /** The state at second 500 of a host whose last renewal was seen at second 100. */
