@@ -320,28 +320,12 @@ public final class EventLog implements LeaseListener {
   public void renewalFailed(Name lockspace, LeaseException why, Duration remaining) {
     Problem failed = problemIn(lockspace, ProblemKind.RENEWAL_FAILED).withSeverity(Severity.NOTICE);
     if (!problems.isOpen(failed)) {
-      Optional<OutageView> outage = engine.flatMap(manager -> manager.outages().view(lockspace));
       problems.begin(
           failed,
-          "a renewal failed, and is repeated; the leases of this host are good until %s: %s"
-              .formatted(validUntil(remaining, outage, this::time), why.getMessage()));
+          "a renewal failed, and is repeated; the leases of this host last at least until %s: %s".formatted(time(remaining), why.getMessage()));
     }
   }
 
-  /** Says when the leases end without a renewal, and how far outage terms can postpone that. */
-  static String validUntil(
-      Duration remaining, Optional<OutageView> outage, Function<Duration, String> time) {
-    return outage
-        .filter(it -> remaining.isPositive() && it.untilLimit().compareTo(remaining) > 0)
-        .filter(OutageView::survivesOutage)
-        .map(
-            it ->
-                it.witnesses().isEmpty()
-                    ? time.apply(it.untilLimit())
-                    : "%s if the other hosts keep promising to wait, and at least until %s"
-                        .formatted(time.apply(it.untilLimit()), time.apply(remaining)))
-        .orElseGet(() -> time.apply(remaining));
-  }
 
   /** The time of day after {@code left} from now, without a date. */
   private String time(Duration left) {

@@ -150,7 +150,7 @@ class EventLogTest {
     assertThat(lines())
         .containsExactly(
             "INFO event=renewal_failed lockspace=\"LS\" quiet=\"notice\" msg=\"a renewal"
-                + " failed, and is repeated; the leases of this host are good until TIME: no (EIO,"
+                + " failed, and is repeated; the leases of this host last at least until TIME: no (EIO,"
                 + " -5)\"");
     events.atRisk(LS, Duration.ofSeconds(40));
     events.renewalFailed(LS, no, Duration.ofSeconds(31));
@@ -485,31 +485,5 @@ class EventLogTest {
         .isSubsetOf(names);
   }
 
-  @Test
-  void aFailedRenewalNamesTheTimeThatOutageTermsAllow() {
-    WitnessView promising = new WitnessView(2, Optional.of(PromiseMessage.AnswerKind.PROMISED));
-    assertThat(validUntil(50)).isEqualTo("950 s");
-    assertThat(validUntil(50, promising)).startsWith("950 s if ").endsWith("at least until 50 s");
-    assertThat(validUntil(50, promising, new WitnessView(3, Optional.empty()))).isEqualTo("50 s");
-    assertThat(validUntil(0)).as("lost leases").isEqualTo("0 s");
-  }
 
-  private static String validUntil(int remaining, WitnessView... witnesses) {
-    Duration left = Duration.ofSeconds(remaining);
-    OutageView view =
-        new OutageView(
-            true,
-            List.of(),
-            Optional.of(new OutageTerms(80, 980, Set.of())),
-            Duration.ofSeconds(30),
-            true,
-            true,
-            false,
-            false,
-            left,
-            Duration.ofSeconds(950),
-            List.of(witnesses),
-            Optional.empty());
-    return EventLog.validUntil(left, Optional.of(view), time -> time.toSeconds() + " s");
-  }
 }
