@@ -183,7 +183,7 @@ public final class StatusText {
       return id + ", renewed " + ago + " s ago, its leases are good until " + lost;
     }
     String state = space.health().name().replace('_', ' ') + ": " + id;
-    return space.health() == Health.JOINING ? state : state + ", renewed " + ago + " s ago";
+    return space.health() == Health.JOINING ? state : state + ", not renewed for " + ago + " s";
   }
 
   /**

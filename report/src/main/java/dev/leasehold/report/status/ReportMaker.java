@@ -25,7 +25,7 @@ import java.util.function.Supplier;
  * maker of its own. Thread-safe.
  */
 public final class ReportMaker {
-  /** How many leases are read for each refresh of the status page. */
+  /** How many leases are read for each refresh of the status page, on average. */
   private static final int LEASES_PER_REFRESH = 64;
 
   /** How often the store is read for the status page, however many people watch it. */
@@ -96,7 +96,8 @@ public final class ReportMaker {
       return known;
     }
     if (known.isComplete()) {
-      scanner.wantLeases(LEASES_PER_REFRESH);
+      long refreshes = known.leaseNames().size() / LEASES_PER_REFRESH;
+      scanner.wantAllLeases(now - refreshes * PAGE_REFRESH.toNanos());
       return known;
     }
     scanner.wantAllLeases(now);

@@ -88,7 +88,7 @@ final class StoreScanner {
   private long headReadAt;
   private long headWantedAt;
   private long leasesWantedAt;
-  private int furtherLeases;
+  
 
   /**
    * The limits of a scan. Whoever can write to the storage can forge thousands of holders in each
@@ -185,11 +185,6 @@ final class StoreScanner {
     start();
   }
 
-  /** Requests a read of this many leases, beginning with the least recently read lease. */
-  synchronized void wantLeases(int count) {
-    furtherLeases = Math.max(furtherLeases, count);
-    start();
-  }
 
   /**
    * Starts the search for the leases that a command seeks.
@@ -232,7 +227,7 @@ final class StoreScanner {
 
   /** Whether the reads of the hosts, or all reads, that were requested up to a time have ended. */
   synchronized boolean hasRead(long askedAt, boolean withLeases) {
-    boolean hasLeases = furtherLeases == 0 && !hasLeaseOlderThan(Math.min(askedAt, leasesWantedAt));
+    boolean hasLeases = !hasLeaseOlderThan(Math.min(askedAt, leasesWantedAt));
     return headReadAt >= askedAt && (hasLeases || !withLeases);
   }
 
@@ -338,8 +333,7 @@ final class StoreScanner {
       Limits bounds = limits;
       return Optional.of(() -> readHead(now, bounds));
     }
-    furtherLeases = Math.min(furtherLeases, leases.size());
-    boolean isLeaseWanted = furtherLeases > 0 || hasLeaseOlderThan(leasesWantedAt);
+    boolean isLeaseWanted = hasLeaseOlderThan(leasesWantedAt);
     jobs.removeIf(LeaseSearch::isOver);
     isJobsTurn = !isJobsTurn || !isLeaseWanted;
     if (fault.isEmpty() && isJobsTurn && !jobs.isEmpty()) {
@@ -352,7 +346,6 @@ final class StoreScanner {
       String name = leases.firstEntry().getKey();
       return Optional.of(() -> keep(new LeaseReader(directory, storage).read(name), now));
     }
-    furtherLeases = 0;
     leasesWantedAt = 0;
     reader = Optional.empty();
     return Optional.empty();
@@ -450,6 +443,6 @@ final class StoreScanner {
     }
     kept += lease.size();
     leases.putLast(line.name(), lease);
-    furtherLeases = Math.max(0, furtherLeases - 1);
+    
   }
 }

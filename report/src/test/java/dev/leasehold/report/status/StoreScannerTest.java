@@ -95,14 +95,11 @@ class StoreScannerTest {
   }
 
   @Test
-  void aLiveScreenReadsTheLeasesInTurnButNotThoseOfThisHost() throws Exception {
+  void aScanLeavesOutTheLeasesOfThisHost() throws Exception {
     StoreScanner scanner = scannerOf(5, new StoreScanner.Limits(100, () -> Set.of(name(1))));
-    scanner.wantLeases(2);
-    StoreScanner.Scan first = await(scanner, scan -> scan.leases().size() >= 2);
-    assertThat(first.leases()).extracting(LeaseLine::name).containsExactly(name(0), name(2));
-    assertThat(first.isComplete()).isFalse();
+    assertThat(await(scanner, scan -> scan.head().isPresent()).isComplete()).isFalse();
 
-    scanner.wantLeases(2);
+    scanner.wantAllLeases(1);
     assertThat(await(scanner, StoreScanner.Scan::isComplete).leases())
         .extracting(LeaseLine::name)
         .containsExactly(name(0), name(2), name(3), name(4));

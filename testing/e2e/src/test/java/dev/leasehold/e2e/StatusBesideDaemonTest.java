@@ -202,7 +202,7 @@ class StatusBesideDaemonTest {
                   + " \\(sleep\\) is stopped at "
                   + CLOCK
                   + " unless one does")
-          .containsPattern("this host        AT RISK: host id 5, renewed [0-9]+ s ago")
+          .containsPattern("this host        AT RISK: host id 5, not renewed for [0-9]+ s")
           .containsPattern(held);
       box.query(text).expect(65);
     }
