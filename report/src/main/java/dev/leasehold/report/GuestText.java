@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report;
 
-import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.Report.Guest;
 import java.time.Instant;
 import java.util.List;
-import java.util.Locale;
 
 /** The texts in the columns of the table of guests. */
 public final class GuestText {
@@ -19,7 +18,6 @@ public final class GuestText {
     String preposition = guest.state() == GuestState.WAITING_FOR_HOST ? " until " : " at ";
     return state + guest.failoverAt().map(at -> preposition + ClockTime.of(at, now)).orElse("");
   }
-
 
   /** Says whether leases keep other hosts off the guest's disks, or the disks need no lease. */
   public static String disks(Guest guest) {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report;
 
-import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Member;
 import java.math.BigInteger;
 import java.time.Duration;
@@ -210,7 +210,6 @@ public record Report(
       return home.filter(it -> !it.equals(host)).isPresent();
     }
 
-
     /** Whether a guest has high availability. */
     public enum Ha {
       /** The guest is not restarted. */
@@ -246,7 +245,8 @@ public record Report(
     private Guest with(boolean nowProtected, String newCause) {
       return new Guest(
           name,
-          uuid, state,
+          uuid,
+          state,
           host,
           nowProtected,
           ha,

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.fencing;
 
-import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.cli.local.Audited;
 import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cli.local.JournaledHolders;
@@ -31,6 +30,7 @@ import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.linux.HostName;
+import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
-import dev.leasehold.ha.rules.GuestState;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.GuestStores;
@@ -34,6 +33,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.Policy;
 import dev.leasehold.ha.record.Request;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.Hardware;
 import dev.leasehold.report.Report;

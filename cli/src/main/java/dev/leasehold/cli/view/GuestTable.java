@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.console.Printable;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.GuestText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;

@@ -11,7 +11,6 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.report.status.LeaseRow;
-import dev.leasehold.report.verdict.HostAge.Known;
 import dev.leasehold.report.verdict.SeenHost;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -54,8 +53,6 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
         .map(Instant::ofEpochSecond);
   }
 
-
-
   /** The holder's label as text: a command line or {@code guest NAME}. */
   Optional<String> who() {
     return holder.label().map(HolderLabel::describe);
@@ -88,7 +85,8 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
         who(),
         Optional.empty(),
         Optional.empty(),
-        since(), /* sinceExact= */ true);
+        since(),
+        /* sinceExact= */ true);
   }
 
   /** The name of its host for people, from the host's record and the note. */
@@ -161,6 +159,8 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
       return WhyAnswer.critical(message, remedy(host.get(), view));
     }
     String then = host.get().afterDeath(start, view.hosts());
-    return host.get().age().isFenced() ? WhyAnswer.ok(message, then) : WhyAnswer.warning(message, then);
+    return host.get().age().isFenced()
+        ? WhyAnswer.ok(message, then)
+        : WhyAnswer.warning(message, then);
   }
 }

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.OutageText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.StoreText;
@@ -20,7 +19,6 @@ import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.verdict.SeenHost;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -30,7 +28,6 @@ import java.util.stream.Stream;
 /** The lines of {@code status}. */
 public final class StatusText {
   private static final String NOT_CURRENT = "NOT CURRENT";
-  
 
   private static final String NOBODY =
       "none configured: nothing resets this host if a process cannot be killed";
@@ -76,8 +73,7 @@ public final class StatusText {
     Set<String> recorded =
         view.clusterReport().filter(GuestTable::isInStatus).stream()
             .flatMap(report -> report.guests().stream())
-            .filter(
-                guest -> guest.uuid().isPresent() || guest.state() != GuestState.STOPPED)
+            .filter(guest -> guest.uuid().isPresent() || guest.state() != GuestState.STOPPED)
             .map(Report.Guest::name)
             .collect(Collectors.toSet());
     Table table = new Table("HOST", "DISK", "USED BY");
@@ -158,7 +154,6 @@ public final class StatusText {
     return String.format("%-17s%s%n", label, message);
   }
 
-
   /** The daemon's state in the directory, or why it could not be queried. */
   private static String daemon(View view) {
     StatusDocument.DaemonState daemon = view.report().daemon();
@@ -166,13 +161,8 @@ public final class StatusText {
       String socket = Printable.line(DaemonSocket.of(System.getenv()).toString());
       return daemon.whyMute().orElse("none answers") + " at " + socket;
     }
-    return view.store()
-        .here()
-        .map(StatusText::health)
-        .orElse("has not joined this directory");
+    return view.store().here().map(StatusText::health).orElse("has not joined this directory");
   }
-
-
 
   /** Describes the state of a lockspace. Its incident says what follows from a bad state. */
   private static String health(DaemonSpace space) {
@@ -202,7 +192,6 @@ public final class StatusText {
     }
     return NOBODY;
   }
-
 
   /** Names a lockspace for people. The lockspace of a lease store is named by the store's path. */
   private static String nameOf(DaemonSpace space) {
@@ -325,5 +314,4 @@ public final class StatusText {
         .map(pid -> HolderNames.program(pid.intValue()))
         .filter(name -> !name.isEmpty());
   }
-
 }

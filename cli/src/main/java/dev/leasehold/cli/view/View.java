@@ -40,7 +40,6 @@ import java.util.stream.Stream;
 public final class View {
   private static final long POLL_MILLIS = 500;
 
-
   private final Reports reports;
   private final Terminal terminal;
   private final LeaseDirectory directory;
@@ -277,6 +276,4 @@ public final class View {
   List<Holding> holders(LeaseLine lease) {
     return lease.holders().stream().map(this::holding).filter(Holding::holds).toList();
   }
-
-
 }

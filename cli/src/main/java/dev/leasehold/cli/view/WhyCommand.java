@@ -375,7 +375,6 @@ public final class WhyCommand extends Subcommand {
       List<Problem> full = new CopyOnWriteArrayList<>();
       view.read(() -> view.directory().store().full().ifPresent(full::add));
       full.forEach(it -> reasons.add(WhyAnswer.critical(it.cause(), it.remedy())));
-      
     }
     reasons.addAll(foreignLocks(subject, leases, view));
     down.ifPresent(reasons::addFirst);

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
-import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cli.SampleGuests;
 import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.status.GuestHistory;
@@ -40,13 +40,15 @@ class GuestsCommandTest {
     String host = WEB.run().host();
     assertThat(
             stateBeside(
-                row(new UUID(7, 7), GuestState.STOPPED, host), row(WEB.uuid(), GuestState.RUNNING, host)))
+                row(new UUID(7, 7), GuestState.STOPPED, host),
+                row(WEB.uuid(), GuestState.RUNNING, host)))
         .isEqualTo(GuestState.RUNNING);
   }
 
   @Test
   void theRowOfAnotherHostThanTheRecordsDoesNotCount() {
-    assertThat(stateBeside(row(WEB.uuid(), GuestState.FAILING_OVER, "former"))).isEqualTo(GuestState.UNKNOWN);
+    assertThat(stateBeside(row(WEB.uuid(), GuestState.FAILING_OVER, "former")))
+        .isEqualTo(GuestState.UNKNOWN);
   }
 
   @Test

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.json.Json;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.Report.Guest;
 import java.time.Instant;
 import java.util.List;

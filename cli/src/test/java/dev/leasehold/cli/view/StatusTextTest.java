@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cli.local.OwnRuns;
@@ -18,6 +17,7 @@ import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.DiskMode;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Member;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;

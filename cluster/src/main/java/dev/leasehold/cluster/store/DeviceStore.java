@@ -26,7 +26,6 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.ondisk.ResourceIndex;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Block;
 import dev.leasehold.storage.BlockStore;
@@ -302,7 +301,6 @@ final class DeviceStore extends LeaseStore {
   public LeaseRemover remover(Duration timeout) {
     return new DeviceRemoval(storage, path(), timeout);
   }
-
 
   // ---- records and checks ----
 

@@ -289,7 +289,6 @@ final class DirectoryStore extends LeaseStore {
     };
   }
 
-
   // ---- records and checks ----
 
   @Override

@@ -356,7 +356,6 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
    */
   public abstract LeaseRemover remover(Duration timeout);
 
-
   // ---- records and checks ----
 
   /** The small records that hosts keep in the store. Does not block. */

@@ -27,7 +27,9 @@ public record DeltaHostName(String name, int room) {
     return in(ownerName.toString());
   }
 
-  /** Whether the delta lease would hold this value if the host with that full name had signed it. */
+  /**
+   * Whether the delta lease would hold this value if the host with that full name had signed it.
+   */
   public boolean standsFor(String host) {
     return equals(new DeltaHostName(host, room));
   }

@@ -81,7 +81,6 @@ public final class HostNames {
         .or(() -> given.map(HostNames::displayName));
   }
 
-
   /** Whether the name fills its field and may be truncated, so that several hosts may match it. */
   public static boolean isCut(Name signed) {
     return isCut(signed.toString());

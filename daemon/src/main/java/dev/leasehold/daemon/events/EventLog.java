@@ -20,7 +20,6 @@ import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.TakeOver;
 import dev.leasehold.engine.holder.HolderSnapshot;
-import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
@@ -48,7 +47,6 @@ import java.util.SequencedSet;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -322,10 +320,10 @@ public final class EventLog implements LeaseListener {
     if (!problems.isOpen(failed)) {
       problems.begin(
           failed,
-          "a renewal failed, and is repeated; the leases of this host last at least until %s: %s".formatted(time(remaining), why.getMessage()));
+          "a renewal failed, and is repeated; the leases of this host last at least until %s: %s"
+              .formatted(time(remaining), why.getMessage()));
     }
   }
-
 
   /** The time of day after {@code left} from now, without a date. */
   private String time(Duration left) {

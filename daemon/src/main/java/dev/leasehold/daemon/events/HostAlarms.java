@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
-import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
@@ -15,6 +14,7 @@ import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.Name;
 import java.time.Duration;

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
-import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.ha.record.PublishedAlarms.Message;
 import dev.leasehold.ha.record.PublishedAlarms.Restart;
-import dev.leasehold.report.GuestText;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Absence;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
-import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
@@ -13,11 +12,11 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.PublishedAlarms;
 import dev.leasehold.ha.record.PublishedAlarms.Message;
 import dev.leasehold.ha.record.PublishedAlarms.Restart;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Absence;
-import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.status.HostAbsent;
 import dev.leasehold.report.status.Incident;
 import dev.leasehold.report.status.Incidents;

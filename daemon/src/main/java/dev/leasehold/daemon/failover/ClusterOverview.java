@@ -274,8 +274,11 @@ public final class ClusterOverview {
             .sorted(Comparator.comparing(it -> it.record().guest().name()))
             .toList();
     // The report lists an active guest by its leases.
-    List<Guest> guests = all.stream().map(it -> row(it, cluster))
-        .filter(it -> it.state() != GuestState.ACTIVE && it.state() != GuestState.DELETED).toList();
+    List<Guest> guests =
+        all.stream()
+            .map(it -> row(it, cluster))
+            .filter(it -> it.state() != GuestState.ACTIVE && it.state() != GuestState.DELETED)
+            .toList();
     for (GuestScheduler.Status guest : all) {
       if (guest.decision().state() == GuestState.DELETED) {
         report.addDeletedGuest(guest.record().guest().name());
@@ -393,8 +396,7 @@ public final class ClusterOverview {
     Optional<String> obstacle = cluster.flatMap(it -> it.forecast().obstacle(record.uuid()));
     Guest.Ha ha =
         !status.hasHa() ? Guest.Ha.OFF : obstacle.isPresent() ? Guest.Ha.BLOCKED : Guest.Ha.ON;
-    boolean seemsToRun =
-        runsOrIsPaused(decision.state());
+    boolean seemsToRun = runsOrIsPaused(decision.state());
     String reason = decision.message(ports.daemon()::shown);
     Optional<String> move =
         cluster
@@ -402,18 +404,18 @@ public final class ClusterOverview {
             .filter(host -> seemsToRun && !host.equalsIgnoreCase(record.run().host()))
             .map("it is being moved to host "::concat);
     return new Guest(
-                    record.guest().name(),
-                    Optional.of(record.uuid()), decision.state(),
-                    record.run().host(),
-                    record.isProtected(),
-                    ha,
-                    decision.failoverAt(),
-                    reason.isEmpty() ? move.or(() -> obstacle).orElse("") : reason,
-                    cluster.flatMap(it -> new Homes(it.facts()).of(record)),
-                    Optional.empty(),
-                    Optional.of(record.guest().memory()).filter(it -> it > 0),
-                    Optional.of(record.run().since().truncatedTo(ChronoUnit.SECONDS))
-                        .filter(_ -> seemsToRun));
+        record.guest().name(),
+        Optional.of(record.uuid()),
+        decision.state(),
+        record.run().host(),
+        record.isProtected(),
+        ha,
+        decision.failoverAt(),
+        reason.isEmpty() ? move.or(() -> obstacle).orElse("") : reason,
+        cluster.flatMap(it -> new Homes(it.facts()).of(record)),
+        Optional.empty(),
+        Optional.of(record.guest().memory()).filter(it -> it > 0),
+        Optional.of(record.run().since().truncatedTo(ChronoUnit.SECONDS)).filter(_ -> seemsToRun));
   }
 
   /**
@@ -446,7 +448,6 @@ public final class ClusterOverview {
         .filter(guest -> guest.state().runs() && guest.ha() != Guest.Ha.OFF)
         .allMatch(guest -> guest.uuid().filter(cluster.forecast()::hasTarget).isPresent());
   }
-
 
   private void reportHosts(ClusterSnapshot cluster, List<Guest> guests, Report.Builder report) {
     FailoverFacts facts = cluster.facts();

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
-import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
@@ -11,6 +10,7 @@ import dev.leasehold.ha.record.PublishedGuests;
 import dev.leasehold.ha.record.PublishedGuests.Activity;
 import dev.leasehold.ha.record.PublishedGuests.Listed;
 import dev.leasehold.ha.record.PublishedGuests.Protection;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.Report.Guest;
@@ -209,8 +209,7 @@ final class UnrecordedGuests {
 
   private static Guest row(Listed guest, HostList host) {
     GuestState state = stateOf(guest, host);
-    boolean runs =
-        guest.hasProcess() && state != GuestState.UNKNOWN && state != GuestState.FAILED;
+    boolean runs = guest.hasProcess() && state != GuestState.UNKNOWN && state != GuestState.FAILED;
     return new Guest(
         guest.name(),
         Optional.empty(),

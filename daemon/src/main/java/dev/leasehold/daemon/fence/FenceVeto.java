@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.fence;
 
-import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;

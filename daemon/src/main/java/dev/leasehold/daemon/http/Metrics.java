@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.http;
 
-import dev.leasehold.ha.rules.GuestState;
-import java.util.EnumSet;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.StoredTime;
@@ -19,6 +17,7 @@ import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.linux.io.IoCounts;
 import dev.leasehold.ondisk.LeaseException;
@@ -39,6 +38,7 @@ import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;

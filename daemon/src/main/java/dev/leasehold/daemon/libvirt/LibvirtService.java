@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.libvirt;
 
-import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.Key;
@@ -40,6 +39,7 @@ import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.socket.InheritedDescriptors;
 import dev.leasehold.linux.socket.RebindingListener;
 import dev.leasehold.linux.socket.SocketFile;
+import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;

@@ -19,9 +19,6 @@ import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.holder.Restrictions;
-import dev.leasehold.engine.outage.OutageView;
-import dev.leasehold.engine.outage.OutageView.WitnessView;
-import dev.leasehold.engine.outage.PromiseMessage;
 import dev.leasehold.engine.outage.Respite;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.resource.AcquireOptions;
@@ -41,7 +38,6 @@ import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.ondisk.OutageTerms;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -51,7 +47,6 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
-import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /** The line, and the level, of what the engine tells. */
@@ -149,8 +144,8 @@ class EventLogTest {
     events.renewalFailed(LS, no, Duration.ofSeconds(41));
     assertThat(lines())
         .containsExactly(
-            "INFO event=renewal_failed lockspace=\"LS\" quiet=\"notice\" msg=\"a renewal"
-                + " failed, and is repeated; the leases of this host last at least until TIME: no (EIO,"
+            "INFO event=renewal_failed lockspace=\"LS\" quiet=\"notice\" msg=\"a renewal failed,"
+                + " and is repeated; the leases of this host last at least until TIME: no (EIO,"
                 + " -5)\"");
     events.atRisk(LS, Duration.ofSeconds(40));
     events.renewalFailed(LS, no, Duration.ofSeconds(31));
@@ -484,6 +479,4 @@ class EventLogTest {
         .isNotEmpty()
         .isSubsetOf(names);
   }
-
-
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
-import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.Liveness;
@@ -12,6 +11,7 @@ import dev.leasehold.daemon.events.Messenger.Peer;
 import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.ha.record.PublishedAlarms;
 import dev.leasehold.ha.record.PublishedAlarms.Message;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
 import dev.leasehold.report.Report;

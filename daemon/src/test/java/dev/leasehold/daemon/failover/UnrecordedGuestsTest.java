@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
-import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
@@ -15,6 +14,7 @@ import dev.leasehold.ha.record.PublishedGuests;
 import dev.leasehold.ha.record.PublishedGuests.Activity;
 import dev.leasehold.ha.record.PublishedGuests.Listed;
 import dev.leasehold.ha.record.PublishedGuests.Protection;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import java.time.Duration;

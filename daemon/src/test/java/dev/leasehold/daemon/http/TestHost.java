@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.http;
 
-import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.WatchdogChoice;
@@ -38,6 +37,7 @@ import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.ha.placement.HostLoad;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.ondisk.Geometry;
@@ -159,8 +159,7 @@ final class TestHost implements AutoCloseable {
     addGuest(guest, UUID.randomUUID(), GuestState.UNKNOWN, host, Report.Guest.Ha.ON);
   }
 
-  private void addGuest(
-      String name, UUID uuid, GuestState state, String host, Report.Guest.Ha ha) {
+  private void addGuest(String name, UUID uuid, GuestState state, String host, Report.Guest.Ha ha) {
     recorded.add(
         new Report.Guest(name, Optional.of(uuid), state, host, true, ha, Optional.empty(), ""));
   }

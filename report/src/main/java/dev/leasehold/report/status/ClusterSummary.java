@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
-import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.Printable;
-import dev.leasehold.report.GuestText;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import java.util.List;

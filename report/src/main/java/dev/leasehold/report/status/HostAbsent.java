@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
-import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.fault.Remedy;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.ha.placement.Placement;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Member;
 import dev.leasehold.report.GuestText;
 import dev.leasehold.report.ProblemText;
@@ -144,7 +144,8 @@ public record HostAbsent(String id, Absence host, List<Guest> guests, List<Probl
     return switch (host.kind()) {
       case UNRESPONSIVE -> "is unresponsive";
       case DOWN -> "is down";
-      case OFFLINE -> select(GuestState.WAITING_FOR_HOST).isEmpty() ? "is offline" : "was shut down";
+      case OFFLINE ->
+          select(GuestState.WAITING_FOR_HOST).isEmpty() ? "is offline" : "was shut down";
       case REJOINED -> "has joined anew without its guests";
     };
   }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
-import java.util.Set;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.ondisk.HostNames;
@@ -14,8 +13,8 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * A host id of the lease store, as the {@link StatusDocument} has it.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
-import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.fault.Problem;
@@ -10,6 +9,7 @@ import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.report.LossReport;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
-import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Member;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Absence;

@@ -88,7 +88,6 @@ final class StoreScanner {
   private long headReadAt;
   private long headWantedAt;
   private long leasesWantedAt;
-  
 
   /**
    * The limits of a scan. Whoever can write to the storage can forge thousands of holders in each
@@ -184,7 +183,6 @@ final class StoreScanner {
     leasesWantedAt = Math.max(leasesWantedAt, since);
     start();
   }
-
 
   /**
    * Starts the search for the leases that a command seeks.
@@ -443,6 +441,5 @@ final class StoreScanner {
     }
     kept += lease.size();
     leases.putLast(line.name(), lease);
-    
   }
 }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.verdict;
 
-import java.util.HashSet;
-import java.util.Set;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.fault.Problem;
@@ -29,15 +27,14 @@ import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.verdict.HostAge.Known;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.SequencedMap;
-import java.util.TreeMap;
+import java.util.Set;
 
 /**
  * One host id of a lockspace, and the state that follows from its {@link Heartbeat}, as commands,
@@ -317,11 +314,11 @@ public record SeenHost(
   }
 
   /**
-   * Picks the records of a lockspace for a list with one row for each host. A host that
-   * is a virtual machine takes another host id after a power cut, and leaves its former record
-   * behind. Records that are renewed always have rows of their own, so a clone whose original still
-   * runs is listed twice. So does each {@code leasehold run}, each damaged record, and each record
-   * whose name does not {@linkplain HostNames#identifiesHost identify its host}.
+   * Picks the records of a lockspace for a list with one row for each host. A host that is a
+   * virtual machine takes another host id after a power cut, and leaves its former record behind.
+   * Records that are renewed always have rows of their own, so a clone whose original still runs is
+   * listed twice. So does each {@code leasehold run}, each damaged record, and each record whose
+   * name does not {@linkplain HostNames#identifiesHost identify its host}.
    */
   public static Set<SeenHost> listed(List<SeenHost> hosts) {
     Map<String, SeenHost> newest = new HashMap<>();
@@ -356,7 +353,6 @@ public record SeenHost(
   private boolean identifiesHost() {
     return !isDamaged() && HostNames.identifiesHost(signed);
   }
-
 
   /**
    * Says, for a table, when others can take an unresponsive host's disks; empty for other hosts.

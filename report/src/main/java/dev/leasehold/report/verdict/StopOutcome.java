@@ -21,7 +21,6 @@ public enum StopOutcome {
     this.more = more;
   }
 
-
   /** For example {@code guests db2 and web1 were stopped}. */
   public String describe(HolderNames those) {
     return those.describe(one, more);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.json;
 
-import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -11,6 +10,7 @@ import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import dev.leasehold.testkit.Fuzzer;
@@ -145,9 +145,7 @@ class ReportJsonTest {
  "guests":[{"name":"web","uuid":null,"state":"new_state","host":"kvm1","protected":true,
    "ha":"on","failover_at":null,"cause":""}]}
 """);
-    assertThat(report.guests())
-        .extracting(Report.Guest::state)
-        .containsExactly(GuestState.UNKNOWN);
+    assertThat(report.guests()).extracting(Report.Guest::state).containsExactly(GuestState.UNKNOWN);
     assertThat(text(report))
         .contains(
             "\"tolerance_seconds\":900,", "\"leases_free_seconds\":null", "\"deleted_guests\":[]");

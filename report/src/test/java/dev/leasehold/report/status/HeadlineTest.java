@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
-import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.fault.Problem;
@@ -9,6 +8,7 @@ import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Member;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Absence;
@@ -58,8 +58,10 @@ class HeadlineTest {
   void onlyAClusterThatCanLoseAnyHostIsGreen() {
     assertThat(headline(GuestState.RUNNING, Ha.ON))
         .isEqualTo(new Headline(Level.OK, "All 2 guests run, and any one host may fail", true));
-    assertThat(headline(GuestState.RUNNING, Ha.OFF).line()).endsWith("may fail, but 1 guest has no HA");
-    assertThat(headline(GuestState.STOPPED, Ha.ON).line()).startsWith("The only started guest runs");
+    assertThat(headline(GuestState.RUNNING, Ha.OFF).line())
+        .endsWith("may fail, but 1 guest has no HA");
+    assertThat(headline(GuestState.STOPPED, Ha.ON).line())
+        .startsWith("The only started guest runs");
     for (GuestState state :
         EnumSet.complementOf(
             EnumSet.of(
@@ -76,7 +78,8 @@ class HeadlineTest {
 
   @Test
   void aGuestThatIsBeingStoppedOrMovedCountsAsRunning() {
-    for (GuestState state : List.of(GuestState.STOPPING, GuestState.MIGRATING, GuestState.MOVING_COLD)) {
+    for (GuestState state :
+        List.of(GuestState.STOPPING, GuestState.MIGRATING, GuestState.MOVING_COLD)) {
       assertThat(headline(state, Ha.ON)).isEqualTo(headline(GuestState.RUNNING, Ha.ON));
       assertThat(guest("web", state, "kvm2", Ha.ON).hasProcess()).isTrue();
     }
@@ -125,7 +128,8 @@ class HeadlineTest {
     Report moving = cluster(GuestState.MIGRATING, Ha.ON).build();
     assertThat(Headline.of(USAGE, List.of(), Optional.of(moving)).line())
         .isEqualTo("Guest web is being moved, and no guest is known to be down");
-    assertThat(headline(GuestState.UNKNOWN, Ha.ON).line()).contains("(1 unknown), and it is not known");
+    assertThat(headline(GuestState.UNKNOWN, Ha.ON).line())
+        .contains("(1 unknown), and it is not known");
   }
 
   @Test
@@ -174,7 +178,14 @@ class HeadlineTest {
     Report.Builder report = new Report.Builder("kvm1");
     report.addGuest(
         new Guest(
-            "web", Optional.empty(), GuestState.FAILING_OVER, "kvm2", true, Ha.ON, Optional.of(at), ""));
+            "web",
+            Optional.empty(),
+            GuestState.FAILING_OVER,
+            "kvm2",
+            true,
+            Ha.ON,
+            Optional.of(at),
+            ""));
     report.addAbsence(absence(Absence.Kind.UNRESPONSIVE, List.of("kvm1")));
     // A delta lease may have only the beginning of a name.
     List<Problem> problems =
@@ -230,7 +241,8 @@ class HeadlineTest {
   void twoHostsMayDisagreeOnHowBadOneProblemIs() {
     Problem there = ProblemKind.OUTAGE_NOT_SURVIVED.ofStore("/leases").because("no answer");
     Problem here = there.withSeverity(Severity.NOTICE);
-    Headline headline = headline(GuestState.RUNNING, Ha.ON, here, there.with(Field.REPORTED_BY, "kvm2"));
+    Headline headline =
+        headline(GuestState.RUNNING, Ha.ON, here, there.with(Field.REPORTED_BY, "kvm2"));
     assertThat(headline.level()).isEqualTo(Level.WARNING);
     assertThat(headline.line()).contains("on kvm2: an outage").doesNotContain("more problem");
   }

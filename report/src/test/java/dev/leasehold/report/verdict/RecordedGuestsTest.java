@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.verdict;
 
-import dev.leasehold.ha.rules.GuestState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.Heartbeat.Mark;
@@ -10,6 +9,7 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;

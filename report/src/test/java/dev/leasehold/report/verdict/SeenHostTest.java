@@ -47,12 +47,10 @@ class SeenHostTest {
   void aFormerHostIdHasNoRow() {
     SeenHost other = host(2, "kvm2", Liveness.ALIVE, 3);
     SeenHost back = host(3, "kvm1", Liveness.ALIVE, 3);
-    assertThat(rows(host(1, "kvm1", Liveness.UNKNOWN, 2), other, back))
-        .containsExactly(2L, 3L);
+    assertThat(rows(host(1, "kvm1", Liveness.UNKNOWN, 2), other, back)).containsExactly(2L, 3L);
     assertThat(rows(host(1, "kvm1", Liveness.UNRESPONSIVE, 70), other, back))
         .containsExactly(2L, 3L);
-    assertThat(rows(host(1, "kvm1", Liveness.DEAD, 200), other, back))
-        .containsExactly(2L, 3L);
+    assertThat(rows(host(1, "kvm1", Liveness.DEAD, 200), other, back)).containsExactly(2L, 3L);
   }
 
   @Test
