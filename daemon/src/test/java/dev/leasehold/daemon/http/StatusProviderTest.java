@@ -146,14 +146,12 @@ class StatusProviderTest {
     assertThat(found.store().hosts().getLast())
         .matches(host -> host.isUnresponsive() && host.age().known() == HostAge.Known.SEEN);
 
-    // The first answer to the page waits for the leases, though not for long on a busy machine.
-    here.slowDown(Duration.ofMillis(100));
+    // The page's own requests have the leases read, without any command.
+    StatusProvider ofPage = here.statusProvider();
     Waiting.until(
-        "a first answer to the page that names the guest",
+        "an answer to the page that names the guest",
         TIMEOUT,
-        () ->
-            firstLine(here.statusProvider().pageForUser(0, true).get().problems())
-                .startsWith(down));
+        () -> firstLine(ofPage.pageForUser(0, true).get().problems()).startsWith(down));
 
     assertThat(here.statusProvider().pageForUser(0, /* isVisible= */ false).get().problems())
         .map(Problem::kind)

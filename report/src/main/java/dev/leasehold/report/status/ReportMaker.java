@@ -31,8 +31,6 @@ public final class ReportMaker {
   /** How often the store is read for the status page, however many people watch it. */
   private static final Duration PAGE_REFRESH = Duration.ofSeconds(3);
 
-  /** How long an answer of the status page waits for leases that were not read yet. */
-  private static final Duration PAGE_TIMEOUT = Duration.ofSeconds(1);
 
   /** How often a waiting command gets a keep-alive byte. */
   private static final Duration KEEP_ALIVE = Duration.ofMillis(500);
@@ -92,29 +90,13 @@ public final class ReportMaker {
     readHosts(host, now);
     HostStatus known = known(host);
     // The page shows no leases, but its verdict depends on them if guests may be down.
-    if (!readsLeases || !known.mayGuestsBeDown()) {
-      return known;
-    }
-    if (known.isComplete()) {
-      long refreshes = known.leaseNames().size() / LEASES_PER_REFRESH;
+    if (readsLeases && known.mayGuestsBeDown()) {
+      long refreshes = known.isComplete() ? known.leaseNames().size() / LEASES_PER_REFRESH : 0;
       scanner.wantAllLeases(now - refreshes * PAGE_REFRESH.toNanos());
-      return known;
     }
-    scanner.wantAllLeases(now);
-    awaitBriefly(now);
-    return known(host);
+    return known;
   }
 
-  private void awaitBriefly(long askedAt) {
-    try {
-      Duration left = PAGE_TIMEOUT.minusNanos(clock.bootNanos() - askedAt);
-      if (left.toMillis() > 0) {
-        boolean _ = scanner.await(() -> scanner.hasRead(askedAt, /* withLeases= */ true), left);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-  }
 
   private synchronized boolean claimPageRefresh(long now) {
     boolean isDue = now - pageRefreshedAt >= PAGE_REFRESH.toNanos();
