@@ -85,7 +85,7 @@ public final class StatusText {
           table.row(
               holder.isLocal() ? "here" : holding.hostName().orElse("-"),
               lease.title() + (holder.shared() ? " (shared)" : ""),
-              holding.who().or(() -> program(holding, view)).orElse("-"));
+              holding.who().orElse("-"));
         }
       }
     }
@@ -302,16 +302,7 @@ public final class StatusText {
         holding.pid().map(Object::toString).orElse("-"),
         holding.sinceText(),
         lease.title(),
-        holding.who().or(() -> program(holding, view)).orElse("-"));
+        holding.who().orElse("-"));
   }
 
-  /** The program of a holder on this host, for a lease whose note gives no name. */
-  private static Optional<String> program(Holding holding, View view) {
-    return holding
-        .host()
-        .filter(view::belongsToDaemon)
-        .flatMap(_ -> holding.pid())
-        .map(pid -> HolderNames.program(pid.intValue()))
-        .filter(name -> !name.isEmpty());
-  }
 }

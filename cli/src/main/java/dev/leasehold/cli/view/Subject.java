@@ -342,14 +342,6 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         .formatted(Printable.line(run.host()), ClockTime.of(run.since(), now), crash);
   }
 
-  /** Returns a remark if the guest is away from its home. */
-  Optional<WhyAnswer> away(View view) {
-    String remedy = "to send it there: leasehold home " + ShellWord.of(operand);
-    return reported(view)
-        .filter(Report.Guest::isAway)
-        .flatMap(Report.Guest::home)
-        .map(home -> WhyAnswer.ok("its home is " + Printable.line(home), remedy));
-  }
 
   /** A verdict if the guest's definition on this host is older than its last run or its data. */
   Optional<WhyAnswer> outdated(Optional<GuestRecord> lastRun, List<LeaseLine> leases, Instant now) {
