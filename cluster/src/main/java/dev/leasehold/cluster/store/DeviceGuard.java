@@ -56,9 +56,7 @@ final class DeviceGuard {
           throw ErrorCode.EBUSY.fault(
               "another process is creating or removing a lease or a record on "
                   + device
-                  + " ("
-                  + e.detail()
-                  + "); try again later",
+                  + "; try again later",
               e);
         }
         LockSupport.parkNanos(PAUSE.toNanos());

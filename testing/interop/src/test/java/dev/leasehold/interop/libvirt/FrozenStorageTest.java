@@ -126,7 +126,7 @@ class FrozenStorageTest {
         .containsPattern(
             "LEASES LOST since " + TIME + ": the storage has not answered for [4-9][0-9] s; ");
     // While libvirt has it stopped, it may still be a holder.
-    assertThat(awaitStatus("ended at")).doesNotContain("exclusive");
+    eventually("no lease has a holder", LONG, () -> !status().contains("exclusive"));
     long begin = System.nanoTime();
     assertThat(lab.start("a", "db2").failed().output())
         .contains("the storage of the lease directory " + LEASES + " does not answer");
