@@ -2,7 +2,6 @@
 package dev.leasehold.cli.view;
 
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.HolderLine;
@@ -304,5 +303,4 @@ public final class StatusText {
         lease.title(),
         holding.who().orElse("-"));
   }
-
 }

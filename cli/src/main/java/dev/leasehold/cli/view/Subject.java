@@ -36,7 +36,6 @@ import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.ondisk.HolderNote;
-import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.LeaseQuery;
@@ -341,7 +340,6 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     return "; it has been on host %s since %s%s"
         .formatted(Printable.line(run.host()), ClockTime.of(run.since(), now), crash);
   }
-
 
   /** A verdict if the guest's definition on this host is older than its last run or its data. */
   Optional<WhyAnswer> outdated(Optional<GuestRecord> lastRun, List<LeaseLine> leases, Instant now) {

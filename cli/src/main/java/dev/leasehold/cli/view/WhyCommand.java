@@ -366,7 +366,7 @@ public final class WhyCommand extends Subcommand {
       long hostId = running.get().holder().hostId();
       reasons.addAll(
           uses(subject, view, it -> it.holder().hostId() != hostId && !it.isUnresponsive()));
-      
+
       String where = running.get().forDisplay().place(now, ZoneId.systemDefault());
       String state = isPaused(subject.operand(), view) ? " is paused, and has its disks" : " runs";
       return WhyAnswer.ok(subject.guest() + state + where, "").and(reasons);

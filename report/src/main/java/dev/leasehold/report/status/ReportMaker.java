@@ -31,7 +31,6 @@ public final class ReportMaker {
   /** How often the store is read for the status page, however many people watch it. */
   private static final Duration PAGE_REFRESH = Duration.ofSeconds(3);
 
-
   /** How often a waiting command gets a keep-alive byte. */
   private static final Duration KEEP_ALIVE = Duration.ofMillis(500);
 
@@ -96,7 +95,6 @@ public final class ReportMaker {
     }
     return known;
   }
-
 
   private synchronized boolean claimPageRefresh(long now) {
     boolean isDue = now - pageRefreshedAt >= PAGE_REFRESH.toNanos();
