@@ -11,7 +11,6 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.report.status.LeaseRow;
-import dev.leasehold.report.verdict.HostAge.Known;
 import dev.leasehold.report.verdict.SeenHost;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -46,30 +45,12 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
   }
 
   /** When the lease was acquired, according to the holder note. */
-  Optional<Instant> noted() {
+  Optional<Instant> since() {
     return holder
         .note()
         .map(HolderNote::acquiredAt)
         .filter(at -> at != 0)
         .map(Instant::ofEpochSecond);
-  }
-
-  /** When the lease was acquired, if that is noted or can be estimated. */
-  Optional<Instant> since() {
-    return noted().or(() -> host.flatMap(this::estimatedSince));
-  }
-
-  /**
-   * Estimates the time of the acquisition from the owner's clock, which its last renewal shows. The
-   * estimate is as exact as the age of that renewal.
-   */
-  private Optional<Instant> estimatedSince(SeenHost seen) {
-    if (holder.acquired() == 0 // the time is not known
-        || seen.age().known() == Known.AT_LEAST
-        || seen.timestamp() < holder.acquired()) {
-      return Optional.empty();
-    }
-    return Optional.of(now.minusSeconds(seen.age().age() + seen.timestamp() - holder.acquired()));
   }
 
   /** The holder's label as text: a command line or {@code guest NAME}. */
@@ -105,7 +86,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
         Optional.empty(),
         Optional.empty(),
         since(),
-        noted().isPresent());
+        /* sinceExact= */ true);
   }
 
   /** The name of its host for people, from the host's record and the note. */
@@ -117,8 +98,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
 
   /** The time of the acquisition, with the date if that is not today's; "-" if it is not known. */
   String sinceText() {
-    String about = noted().isPresent() ? "" : "about ";
-    return since().map(at -> about + ClockTime.of(at, now)).orElse("-");
+    return since().map(at -> ClockTime.of(at, now)).orElse("-");
   }
 
   /** A sentence that says who uses {@code subject}, where and since when. */
@@ -179,6 +159,8 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
       return WhyAnswer.critical(message, remedy(host.get(), view));
     }
     String then = host.get().afterDeath(start, view.hosts());
-    return then.equals(start) ? WhyAnswer.ok(message, then) : WhyAnswer.warning(message, then);
+    return host.get().age().isFenced()
+        ? WhyAnswer.ok(message, then)
+        : WhyAnswer.warning(message, then);
   }
 }

@@ -2,13 +2,12 @@
 package dev.leasehold.cli.view;
 
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.console.ClockTime;
-import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.OutageText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.StoreText;
@@ -19,7 +18,6 @@ import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.verdict.SeenHost;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -29,7 +27,6 @@ import java.util.stream.Stream;
 /** The lines of {@code status}. */
 public final class StatusText {
   private static final String NOT_CURRENT = "NOT CURRENT";
-  private static final int MAX_NAMES = 60;
 
   private static final String NOBODY =
       "none configured: nothing resets this host if a process cannot be killed";
@@ -75,8 +72,7 @@ public final class StatusText {
     Set<String> recorded =
         view.clusterReport().filter(GuestTable::isInStatus).stream()
             .flatMap(report -> report.guests().stream())
-            .filter(
-                guest -> guest.uuid().isPresent() || guest.state() != Report.Guest.State.STOPPED)
+            .filter(guest -> guest.uuid().isPresent() || guest.state() != GuestState.STOPPED)
             .map(Report.Guest::name)
             .collect(Collectors.toSet());
     Table table = new Table("HOST", "DISK", "USED BY");
@@ -88,7 +84,7 @@ public final class StatusText {
           table.row(
               holder.isLocal() ? "here" : holding.hostName().orElse("-"),
               lease.title() + (holder.shared() ? " (shared)" : ""),
-              holding.who().or(() -> program(holding, view)).orElse("-"));
+              holding.who().orElse("-"));
         }
       }
     }
@@ -133,10 +129,11 @@ public final class StatusText {
       text.append(line(isJoined ? "this host" : "daemon", daemon(view)));
       String resumed = view.report().daemon().resumed();
       text.append(isJoined && !resumed.isEmpty() ? line("daemon", resumed) : "");
-      others(text, view);
-      view.report().losses().stream()
-          .filter(it -> !it.isOver())
-          .forEach(it -> text.append(stopped(it)));
+      for (DaemonSpace space : view.report().daemon().lockspaces()) {
+        if (!view.store().here().equals(Optional.of(space))) {
+          text.append(line("also in", nameOf(space) + ": " + health(space)));
+        }
+      }
     }
     // An empty directory may be the mount point of a share that is not mounted.
     if (view.fault().isEmpty() && (all || view.store().lockspace().isEmpty())) {
@@ -156,17 +153,6 @@ public final class StatusText {
     return String.format("%-17s%s%n", label, message);
   }
 
-  /** A line that says what became of a holder of a lost lockspace. */
-  private static String stopped(StatusDocument.Loss loss) {
-    String name = loss.holder().describe();
-    String end =
-        loss.ended()
-            .map(at -> "ended at " + ClockTime.of(at, HostPorts.clock().wallTime()))
-            .orElse(loss.outcome().text());
-    String who = Printable.line(name.isEmpty() ? "a process" : name);
-    return line("stopped", "%s (pid %d), %s".formatted(who, loss.pid(), end));
-  }
-
   /** The daemon's state in the directory, or why it could not be queried. */
   private static String daemon(View view) {
     StatusDocument.DaemonState daemon = view.report().daemon();
@@ -174,39 +160,19 @@ public final class StatusText {
       String socket = Printable.line(DaemonSocket.of(System.getenv()).toString());
       return daemon.whyMute().orElse("none answers") + " at " + socket;
     }
-    return view.store()
-        .here()
-        .map(StatusText::health)
-        .orElseGet(() -> joining(daemon, view.directory()));
+    return view.store().here().map(StatusText::health).orElse("has not joined this directory");
   }
 
-  private static String joining(StatusDocument.DaemonState daemon, LeaseDirectory directory) {
-    return daemon.lockspaces().stream()
-        .filter(space -> isIn(space, directory))
-        .findFirst()
-        .map(space -> "joins this directory as host id " + space.hostId())
-        .orElse("has not joined this directory");
-  }
-
-  private static boolean isIn(DaemonSpace space, LeaseDirectory directory) {
-    return space.path().equals(directory.lockspacePath());
-  }
-
-  /** Describes the state of a lockspace in words that fit beside a label. */
+  /** Describes the state of a lockspace. Its incident says what follows from a bad state. */
   private static String health(DaemonSpace space) {
     String id = "host id " + space.hostId();
     long ago = space.unrenewed().toSeconds();
-    String lost = space.lostAt(HostPorts.clock().wallTime());
-    return switch (space.health()) {
-      case JOINING -> id + ", is being joined";
-      case LEAVING -> id + ", is being left, renewed " + ago + " s ago";
-      case WELL -> id + ", renewed " + ago + " s ago, its leases are good until " + lost;
-      case MISSING -> "ITS FILE IS GONE: " + id + ", renewed " + ago + " s ago";
-      case FAILING -> id + ", RENEWALS FAIL, renewed " + ago + " s ago, lost at " + lost;
-      case OUTAGE -> id + ", not renewed for " + ago + " s, kept through a storage outage";
-      case AT_RISK -> "AT RISK: " + id + ", not renewed for " + ago + " s, leases lost at " + lost;
-      case LOST -> "LOST: " + id + ", not renewed for " + ago + " s, holders are being ended";
-    };
+    if (space.health() == Health.WELL) {
+      String lost = space.lostAt(HostPorts.clock().wallTime());
+      return id + ", renewed " + ago + " s ago, its leases are good until " + lost;
+    }
+    String state = space.health().name().replace('_', ' ') + ": " + id;
+    return space.health() == Health.JOINING ? state : state + ", not renewed for " + ago + " s";
   }
 
   /**
@@ -224,30 +190,6 @@ public final class StatusText {
       return "not known, since the daemon did not answer";
     }
     return NOBODY;
-  }
-
-  /**
-   * Appends the daemon's other lockspaces: one line for each unhealthy one, and one for the rest.
-   */
-  private static void others(StringBuilder text, View view) {
-    LeaseDirectory directory = view.directory();
-    List<String> well = new ArrayList<>();
-    for (DaemonSpace space : view.report().daemon().lockspaces()) {
-      if (view.store().here().map(DaemonSpace::name).equals(Optional.of(space.name()))
-          || isIn(space, directory)) {
-        continue;
-      }
-      if (space.health() == Health.WELL) {
-        well.add(nameOf(space));
-      } else {
-        text.append(line("lockspace", nameOf(space) + ": " + health(space)));
-      }
-    }
-    if (!well.isEmpty()) {
-      String names = well.stream().sorted().collect(Collectors.joining(", "));
-      String message = names.length() <= MAX_NAMES ? names : well.size() + " lockspaces";
-      text.append(line("also renewed", message));
-    }
   }
 
   /** Names a lockspace for people. The lockspace of a lease store is named by the store's path. */
@@ -352,38 +294,13 @@ public final class StatusText {
   /** Adds the row of one holder. */
   private static void row(Table table, LeaseLine lease, Holding holding, View view) {
     HolderLine line = holding.holder();
+    String mark = holding.host().filter(view::belongsToDaemon).isPresent() ? " here" : "";
     table.row(
         view.state(lease).text(),
-        line.isLocal() ? "here" : Long.toUnsignedString(line.hostId()) + mark(holding, view),
+        line.isLocal() ? "here" : Long.toUnsignedString(line.hostId()) + mark,
         holding.pid().map(Object::toString).orElse("-"),
         holding.sinceText(),
         lease.title(),
-        holding.who().or(() -> program(holding, view)).orElse("-"));
-  }
-
-  /** The program of a holder on this host, for a lease whose note gives no name. */
-  private static Optional<String> program(Holding holding, View view) {
-    return holding
-        .host()
-        .filter(view::belongsToDaemon)
-        .flatMap(_ -> holding.pid())
-        .map(pid -> HolderNames.program(pid.intValue()))
-        .filter(name -> !name.isEmpty());
-  }
-
-  /** The suffix of a host id, which marks this host's daemon and leases that are in danger. */
-  private static String mark(Holding holding, View view) {
-    if (view.store().here().isEmpty() || holding.host().isEmpty()) {
-      return "";
-    }
-    SeenHost host = holding.host().get();
-    if (view.belongsToDaemon(host)) {
-      return switch (view.store().here().get().health()) {
-        case AT_RISK -> " AT RISK";
-        case LOST -> " LOST";
-        case JOINING, WELL, MISSING, FAILING, OUTAGE, LEAVING -> " here";
-      };
-    }
-    return host.isUnresponsive() ? " " + host.stateText() : "";
+        holding.who().orElse("-"));
   }
 }

@@ -17,6 +17,7 @@ import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.linux.io.IoCounts;
 import dev.leasehold.ondisk.LeaseException;
@@ -37,6 +38,7 @@ import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -311,12 +313,12 @@ final class Metrics implements LeaseListener {
    * Returns the metric label of a state. A guest that is being stopped or moved counts as running,
    * so that the number of running guests does not drop while a host is drained.
    */
-  private static String stateLabel(Report.Guest.State state) {
+  private static String stateLabel(GuestState state) {
     return state.runs() ? "running" : state.name().toLowerCase(Locale.ROOT);
   }
 
   private void setGuests(Report report) {
-    for (Report.Guest.State state : Report.Guest.State.values()) {
+    for (GuestState state : EnumSet.complementOf(EnumSet.of(GuestState.DELETED))) {
       String label = stateLabel(state);
       long count =
           report.guests().stream().filter(it -> stateLabel(it.state()).equals(label)).count();

@@ -11,6 +11,7 @@ import dev.leasehold.daemon.events.Messenger.Peer;
 import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.ha.record.PublishedAlarms;
 import dev.leasehold.ha.record.PublishedAlarms.Message;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
 import dev.leasehold.report.Report;
@@ -148,7 +149,7 @@ class MessengerTest {
         new Guest(
             name,
             Optional.empty(),
-            Guest.State.RUNNING,
+            GuestState.RUNNING,
             "kvm2",
             true,
             Guest.Ha.BLOCKED,
