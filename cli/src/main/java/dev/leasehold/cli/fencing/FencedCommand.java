@@ -30,6 +30,7 @@ import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.linux.HostName;
+import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -197,7 +198,7 @@ public final class FencedCommand extends Subcommand implements Audited {
       String which = described(host);
       if (view.run(host).isPresent()
           || view.belongsToDaemon(host)
-          || (HostNames.mayBeOf(host.signed(), HostName.current())
+          || (DeltaHostName.in(host.signed()).standsFor(HostName.current())
               && !isFromEarlierBoot(view, host))) {
         throw new Failure(
             ExitCode.USAGE,
@@ -247,7 +248,7 @@ public final class FencedCommand extends Subcommand implements Audited {
     for (SeenHost host : hosts) {
       if (daemon.problems(ProblemKind.STORAGE_SPLIT).stream()
           .filter(split -> Boolean.parseBoolean(split.get(Field.REACHABLE)))
-          .anyMatch(split -> HostNames.mayBeOf(host.signed(), split.get(Field.HOST)))) {
+          .anyMatch(split -> DeltaHostName.in(host.signed()).standsFor(split.get(Field.HOST)))) {
         throw new Failure(
             ExitCode.LEASE_BUSY,
             ("%s is alive: it answers over the network, and renews its lease on another replica"

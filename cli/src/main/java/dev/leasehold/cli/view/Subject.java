@@ -36,7 +36,6 @@ import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.ondisk.HolderNote;
-import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.LeaseQuery;
@@ -340,15 +339,6 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     String crash = run.end() == GuestRecord.End.CRASHED ? ", where its QEMU has crashed" : "";
     return "; it has been on host %s since %s%s"
         .formatted(Printable.line(run.host()), ClockTime.of(run.since(), now), crash);
-  }
-
-  /** Returns a remark if the guest is away from its home. */
-  Optional<WhyAnswer> away(View view) {
-    String remedy = "to send it there: leasehold home " + ShellWord.of(operand);
-    return reported(view)
-        .filter(Report.Guest::isAway)
-        .flatMap(Report.Guest::home)
-        .map(home -> WhyAnswer.ok("its home is " + Printable.line(home), remedy));
   }
 
   /** A verdict if the guest's definition on this host is older than its last run or its data. */

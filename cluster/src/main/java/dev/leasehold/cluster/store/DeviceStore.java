@@ -26,7 +26,6 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.ondisk.ResourceIndex;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Block;
 import dev.leasehold.storage.BlockStore;
@@ -301,11 +300,6 @@ final class DeviceStore extends LeaseStore {
   @Override
   public LeaseRemover remover(Duration timeout) {
     return new DeviceRemoval(storage, path(), timeout);
-  }
-
-  @Override
-  public Optional<String> creationLease() {
-    return Optional.of(ResourceIndex.LEASE_NAME.toString());
   }
 
   // ---- records and checks ----

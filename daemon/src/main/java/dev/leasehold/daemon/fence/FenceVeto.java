@@ -5,6 +5,7 @@ import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
@@ -75,7 +76,7 @@ final class FenceVeto {
 
   /** Whether an owner name may belong to the named host, ignoring any domain in either name. */
   private static boolean mayBeOf(Name signed, String host) {
-    return HostNames.mayBeOf(signed.toString(), host)
+    return DeltaHostName.in(signed).standsFor(host)
         || withoutDomain(HostNames.displayName(signed)).equalsIgnoreCase(withoutDomain(host));
   }
 

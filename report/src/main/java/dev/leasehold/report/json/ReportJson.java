@@ -14,6 +14,7 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
@@ -69,7 +70,7 @@ public final class ReportJson {
     forms.setMixInAnnotation(Report.class, ReportMembers.class);
     forms.setMixInAnnotation(Report.Outage.class, OutageNames.class);
     forms.setMixInAnnotation(Report.Guest.class, GuestNames.class);
-    forms.setMixInAnnotation(Report.Guest.State.class, StateDefault.class);
+    forms.setMixInAnnotation(GuestState.class, StateDefault.class);
     forms.setMixInAnnotation(Report.Guest.Ha.class, HaDefault.class);
   }
 

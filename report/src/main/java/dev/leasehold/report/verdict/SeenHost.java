@@ -27,15 +27,14 @@ import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.verdict.HostAge.Known;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.SequencedMap;
-import java.util.TreeMap;
+import java.util.Set;
 
 /**
  * One host id of a lockspace, and the state that follows from its {@link Heartbeat}, as commands,
@@ -315,33 +314,25 @@ public record SeenHost(
   }
 
   /**
-   * Groups the records of a lockspace by host, for a list with one row for each host. A host that
-   * is a virtual machine takes another host id after a power cut, and leaves its former record
-   * behind. Records that are renewed always have rows of their own, so a clone whose original still
-   * runs is listed twice. So does each {@code leasehold run}, each damaged record, and each record
-   * whose name does not {@linkplain HostNames#identifiesHost identify its host}.
-   *
-   * @return for each record that has a row, by rising host id, the former records of that host
-   *     whose leases are not free yet
+   * Picks the records of a lockspace for a list with one row for each host. A host that is a
+   * virtual machine takes another host id after a power cut, and leaves its former record behind.
+   * Records that are renewed always have rows of their own, so a clone whose original still runs is
+   * listed twice. So does each {@code leasehold run}, each damaged record, and each record whose
+   * name does not {@linkplain HostNames#identifiesHost identify its host}.
    */
-  public static SequencedMap<SeenHost, List<SeenHost>> byHost(List<SeenHost> hosts) {
+  public static Set<SeenHost> listed(List<SeenHost> hosts) {
     Map<String, SeenHost> newest = new HashMap<>();
     hosts.stream()
         .filter(SeenHost::identifiesHost)
         .forEach(host -> newest.merge(host.name(), host, SeenHost::usedLast));
-    SequencedMap<SeenHost, List<SeenHost>> rows =
-        new TreeMap<>(Comparator.comparingLong(SeenHost::hostId));
+    Set<SeenHost> rows = new HashSet<>();
     for (SeenHost host : hosts) {
       SeenHost last = newest.getOrDefault(host.name(), host);
       boolean isFormer =
           host.identifiesHost()
               && host.liveness != Liveness.ALIVE
               && (host.liveness != Liveness.UNKNOWN || last.liveness == Liveness.ALIVE);
-      SeenHost row = isFormer ? last : host;
-      List<SeenHost> former = rows.computeIfAbsent(row, _ -> new ArrayList<>());
-      if (row.hostId != host.hostId && !host.liveness.isGone()) {
-        former.add(host);
-      }
+      rows.add(isFormer ? last : host);
     }
     return rows;
   }
@@ -361,13 +352,6 @@ public record SeenHost(
 
   private boolean identifiesHost() {
     return !isDamaged() && HostNames.identifiesHost(signed);
-  }
-
-  /** Describes a former record from {@link #byHost}, for the row of its host. */
-  public String asFormer(Instant now) {
-    return isUnresponsive()
-        ? age.free("the disks that it had before it rejoined are free", now)
-        : "an earlier lease of this host has not been seen to renew yet";
   }
 
   /**
@@ -391,7 +375,7 @@ public record SeenHost(
    * @param hosts all hosts of the lockspace
    */
   public String afterDeath(String start, List<SeenHost> hosts) {
-    if (age.deadAfter() == 0) {
+    if (age.isFenced()) {
       return start;
     }
     String off =

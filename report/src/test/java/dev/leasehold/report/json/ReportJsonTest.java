@@ -10,6 +10,7 @@ import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import dev.leasehold.testkit.Fuzzer;
@@ -41,7 +42,7 @@ class ReportJsonTest {
         new Report.Guest(
             "web2",
             Optional.of(new UUID(3, 4)),
-            Report.Guest.State.RUNNING,
+            GuestState.RUNNING,
             "kvm2",
             true,
             Report.Guest.Ha.ON,
@@ -144,9 +145,7 @@ class ReportJsonTest {
  "guests":[{"name":"web","uuid":null,"state":"new_state","host":"kvm1","protected":true,
    "ha":"on","failover_at":null,"cause":""}]}
 """);
-    assertThat(report.guests())
-        .extracting(Report.Guest::state)
-        .containsExactly(Report.Guest.State.UNKNOWN);
+    assertThat(report.guests()).extracting(Report.Guest::state).containsExactly(GuestState.UNKNOWN);
     assertThat(text(report))
         .contains(
             "\"tolerance_seconds\":900,", "\"leases_free_seconds\":null", "\"deleted_guests\":[]");
