@@ -8,7 +8,6 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.IdentityHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -83,7 +82,7 @@ public record Contradiction(Kind kind, String group, List<String> guests) {
     List<Subject> guests =
         known.values().stream().sorted(Comparator.comparing(Subject::name)).toList();
     List<String> hosts = facts.offers().stream().map(Offer::host).distinct().toList();
-    Map<Subject, List<String>> allowed = new IdentityHashMap<>();
+    Map<Subject, List<String>> allowed = new HashMap<>();
     for (Subject guest : guests) {
       allowed.put(guest, hosts.stream().filter(it -> book.forbids(guest, it).isEmpty()).toList());
     }
