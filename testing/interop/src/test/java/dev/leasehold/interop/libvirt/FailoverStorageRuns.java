@@ -100,7 +100,7 @@ class FailoverStorageRuns {
     }
 
     lab.run("cut", "a").succeeded();
-    lab.awaitLog("b", "guest web was restarted");
+    lab.awaitLog("b", "guest web was restarted on host");
     lab.awaitLog("b", "it has the local disk /var/lib/libvirt/local.raw");
     assertThat(running(lab, "b")).containsExactly("web");
   }
@@ -122,7 +122,7 @@ class FailoverStorageRuns {
 
     lab.run("cut", "a").succeeded();
     for (String guest : List.of("far", "both")) {
-      lab.awaitLog("b", "guest " + guest + " was restarted");
+      lab.awaitLog("b", "guest " + guest + " was restarted on host");
     }
     assertThat(running(lab, "b")).containsExactly("both", "far");
   }

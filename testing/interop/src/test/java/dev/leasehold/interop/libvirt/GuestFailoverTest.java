@@ -160,9 +160,9 @@ class GuestFailoverTest {
     lab.run("cut", "a").succeeded();
     lab.awaitLog(
         "b", "guest snap was restarted on host labb; it was lost with host laba, and down");
-    lab.awaitLog("b", "guest saved was restarted");
-    lab.awaitLog("b", "guest net was restarted");
-    lab.awaitLog("b", "guest stalled was restarted");
+    lab.awaitLog("b", "guest saved was restarted on host");
+    lab.awaitLog("b", "guest net was restarted on host");
+    lab.awaitLog("b", "guest stalled was restarted on host");
     await(() -> running(lab, "b").contains("stalled"));
     lab.destroy("b", "stalled");
     assertThat(lab.sh("b", "cat /var/lib/leasehold/guests/replaced/stalled.xml.*"))
@@ -191,7 +191,7 @@ class GuestFailoverTest {
         () ->
             lab.leasehold("b", "why", "held").output().contains("cannot be started on host labb"));
     lab.destroy("b", "blocks");
-    lab.awaitLog("b", "guest held was restarted");
+    lab.awaitLog("b", "guest held was restarted on host");
     await(() -> lab.leasehold("b", "status").output().contains(linked + " -> /no/such/file"));
     // The suspended guest was not restarted, and counts as down until a person starts it.
     assertThat(running(lab, "b")).doesNotContain("asleep");
@@ -255,8 +255,8 @@ class GuestFailoverTest {
     lab.run("cut", "a", "b").succeeded();
     lab.run("boot", "a").succeeded();
     lab.run("boot", "b").succeeded();
-    lab.awaitLog("a", "guest ofa was restarted");
-    lab.awaitLog("b", "guest ofb was restarted");
+    lab.awaitLog("a", "guest ofa was restarted on host");
+    lab.awaitLog("b", "guest ofb was restarted on host");
     await(() -> running(lab, "b").equals(List.of("marked", "ofb")));
     assertThat(running(lab, "a")).containsExactly("ofa");
 
@@ -348,16 +348,16 @@ class GuestFailoverTest {
     // Host b would start its guests by then (docs/guide/high-availability.md), so it gets the
     // storage back later.
     lab.fault("ok", LibvirtLab.LEASES, "a");
-    lab.awaitLog("a", "guest stopped was restarted");
-    lab.awaitLog("a", "guest paused was restarted");
+    lab.awaitLog("a", "guest stopped was restarted on host");
+    lab.awaitLog("a", "guest paused was restarted on host");
     lab.fault("ok", LibvirtLab.LEASES, "b");
     lab.awaitEnd("b", "lease_lost");
     assertThat(running(lab, "a")).containsExactly("paused", "stopped");
 
     // Now one host alone, for good.
     lab.fault("hang", LibvirtLab.LEASES, "a");
-    lab.awaitLog("b", "guest stopped was restarted");
-    lab.awaitLog("b", "guest paused was restarted");
+    lab.awaitLog("b", "guest stopped was restarted on host");
+    lab.awaitLog("b", "guest paused was restarted on host");
     assertThat(running(lab, "b")).containsExactly("paused", "stopped");
     assertThat(virsh(lab, "a", "list --name").strip()).isEmpty();
     lab.fault("ok", LibvirtLab.LEASES, "a");

@@ -82,7 +82,7 @@ class GuestStatesRuns {
     virsh(lab, "a", "destroy chosen");
     shell(lab, "a", "cd /run/libvirt/qemu; kill -9 $(cat web.pid) $(cat plain.pid)");
     lab.awaitLog("a", "the QEMU of guest web has crashed or was killed");
-    lab.awaitLog("a", "guest web was restarted");
+    lab.awaitLog("a", "guest web was restarted on host");
     awaitRow(lab, "b", "plain +failed +laba +protected +off +its QEMU has crashed");
     awaitRow(lab, "b", "chosen +stopped +laba");
     assertThat(lab.state("a", "web")).isEqualTo("running");

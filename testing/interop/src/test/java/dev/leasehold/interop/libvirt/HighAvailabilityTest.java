@@ -437,7 +437,9 @@ class HighAvailabilityTest {
   }
 
   private boolean isOfTheGuest(JsonNode event) {
-    return event.at("/facts/guest").asText().equals(GUEST);
+    // The message of an incident follows the events that it tells of at no fixed time.
+    return event.at("/facts/guest").asText().equals(GUEST)
+        && !event.path("event").asText().equals("incident");
   }
 
   private List<String> eventsOfTheGuest(String host) {
