@@ -24,8 +24,10 @@ import dev.leasehold.ha.placement.Placement;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.HostCpu;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
+import dev.leasehold.libvirt.client.Virsh;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.ShellWord;
@@ -42,6 +44,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Predicate;
 
@@ -178,6 +182,8 @@ public final class FailoverInquiry {
         check = new FailoverCheck(facts);
       }
       findings.addAll(check.findings());
+      CpuDifferences.notice(cpus(facts), Virsh.at(config.libvirtUri())::baseline)
+          .ifPresent(findings::add);
       findings.addAll(connectionFaults(facts, config, terminal));
       findings.addAll(leftovers(facts, config));
       return findings;
@@ -188,6 +194,14 @@ public final class FailoverInquiry {
     } catch (IOException e) {
       return List.of(unknown(Reason.of(e), "run this as root, with the lease directory mounted"));
     }
+  }
+
+  private static SortedMap<String, HostCpu> cpus(FailoverFacts facts) {
+    SortedMap<String, HostCpu> cpus = new TreeMap<>();
+    for (GuestStore.Offer offer : facts.liveOffers()) {
+      offer.verdicts().cpu().ifPresent(cpu -> cpus.put(offer.host(), cpu));
+    }
+    return cpus;
   }
 
   /**

@@ -18,7 +18,9 @@ import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.FailoverWarnings;
 import dev.leasehold.ha.ports.Ports;
 import dev.leasehold.ha.record.FailoverObstacle;
+import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.HostCpu;
 import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.ha.record.Policy;
 import dev.leasehold.ha.record.PollInterval;
@@ -80,7 +82,15 @@ final class FailoverOutlook {
     this.hostRecords = hostRecords;
     this.watch = ports.cluster();
     this.machine = ports.settings().machine();
-    this.local = new LocalCheck(config, store, watch, machine, libvirt, context.clock()::bootNanos);
+    this.local =
+        new LocalCheck(
+            config,
+            store,
+            watch,
+            machine,
+            libvirt,
+            ports.requesting().jobs(),
+            context.clock()::bootNanos);
     this.checker = new GuestChecker(local);
     this.forecastDue = context.clock().bootNanos();
     this.expiryDue = forecastDue;
@@ -138,13 +148,18 @@ final class FailoverOutlook {
         || cluster.get().keys().isEmpty()
         || !watch.member().equals(Optional.of(cluster.get().hosts().me()))) {
       // A host that has just joined has no snapshot before it has read the other hosts' heartbeats.
-      verdicts = checker.round(store.records());
+      check(store.records(), store.offers());
       return;
     }
-    verdicts = checker.round(cluster.get().facts().records());
+    check(cluster.get().facts().records(), cluster.get().facts().offers());
     if (cluster.get().readAt() - forecastDue >= 0) {
       forecast(cluster.get());
     }
+  }
+
+  private void check(List<GuestRecord> records, List<GuestStore.Offer> offers) throws IOException {
+    Optional<HostCpu> cpu = local.compareCpus(offers);
+    verdicts = checker.round(records).withCpu(cpu);
   }
 
   private void forecast(ClusterSnapshot cluster) throws IOException {

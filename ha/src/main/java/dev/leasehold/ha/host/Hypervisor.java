@@ -4,6 +4,7 @@ package dev.leasehold.ha.host;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.libvirt.client.Capabilities;
 import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.domain.Cpu;
 import dev.leasehold.libvirt.domain.DomainCapabilities;
 import dev.leasehold.libvirt.domain.HostNeeds;
 import dev.leasehold.libvirt.domain.HostNeeds.Emulation;
@@ -29,8 +30,8 @@ public final class Hypervisor {
   private static final Duration NO = Duration.ofMinutes(1);
 
   /**
-   * How long it is cached that libvirt accepts a definition. libvirt logs an error for each such
-   * question.
+   * How long it is cached that libvirt accepts a definition, and what it says about a feature of a
+   * CPU. libvirt may log an error for each such question.
    */
   private static final Duration ACCEPTED = Duration.ofDays(1);
 
@@ -69,6 +70,17 @@ public final class Hypervisor {
      */
     Optional<FailoverObstacle> evaluate(
         Object question, Call<T> call, Function<Known<T>, Optional<FailoverObstacle>> verdict) {
+      return answer(question, call)
+          .map(verdict)
+          .orElse(Optional.of(FailoverObstacle.LIBVIRT_UNRESPONSIVE));
+    }
+
+    /** Returns libvirt's answer; empty if libvirt has refused the question, or never answered. */
+    Optional<T> value(Object question, Call<T> call) {
+      return answer(question, call).flatMap(Known::value);
+    }
+
+    private Optional<Known<T>> answer(Object question, Call<T> call) {
       long now = nanos.getAsLong();
       Known<T> last = known.get(question);
       if ((last == null || now - last.until() >= 0) && now - backoffUntil >= 0) {
@@ -76,9 +88,7 @@ public final class Hypervisor {
         known.values().removeIf(old -> now - old.until() > YES.toNanos());
         ask(call).ifPresent(answer -> known.put(question, answer));
       }
-      return Optional.ofNullable(known.get(question))
-          .map(verdict)
-          .orElse(Optional.of(FailoverObstacle.LIBVIRT_UNRESPONSIVE));
+      return Optional.ofNullable(known.get(question));
     }
 
     private Optional<Known<T>> ask(Call<T> call) {
@@ -102,6 +112,8 @@ public final class Hypervisor {
   private final LongSupplier nanos;
   private final Answers<DomainCapabilities> limits = new Answers<>(_ -> YES);
   private final Answers<Boolean> cpus = new Answers<>(has -> has ? YES : NO);
+  private final Answers<List<String>> models = new Answers<>(_ -> YES);
+  private final Answers<Boolean> lackedFeatures = new Answers<>(_ -> ACCEPTED);
   private final Answers<Set<String>> lists = new Answers<>(_ -> NO);
   private final Answers<Optional<String>> objections =
       new Answers<>(it -> it.isEmpty() ? ACCEPTED : NO);
@@ -204,6 +216,44 @@ public final class Hypervisor {
               ? obstacle("the processor lacks features of its CPU model", remedy)
               : Optional.empty();
         });
+  }
+
+  /**
+   * Returns the capabilities of the emulator that libvirt prefers.
+   *
+   * @param version libvirt is asked anew when this value changes
+   */
+  Optional<DomainCapabilities> defaults(Object version) {
+    return limits.value(version, () -> libvirt.limits(Emulation.of("", "")));
+  }
+
+  /** Returns the features of a CPU model; empty if libvirt does not know that model. */
+  Optional<List<String>> featuresOf(String model) {
+    return models.value(model, () -> libvirt.featuresOf(model));
+  }
+
+  /**
+   * Whether libvirt says that this host cannot give a feature to a guest. That is not so for a
+   * feature whose name it does not know, because the processor may well have that feature.
+   *
+   * @param version libvirt is asked anew when this value changes
+   */
+  boolean lacksFeature(String type, String feature, Object version) {
+    // libvirt needs a model, and each host has all of this one but vme.
+    List<String> disabled = feature.equals("vme") ? List.of() : List.of("vme");
+    Call<Boolean> call =
+        () -> {
+          try {
+            Cpu least = new Cpu("486", "", List.of(feature), disabled);
+            return !libvirt.hasCpu(Emulation.of(type, least.toXml()));
+          } catch (LibvirtException e) {
+            if (e.isRefusal()) {
+              return false;
+            }
+            throw e;
+          }
+        };
+    return lackedFeatures.value(List.of(feature, version), call).orElse(false);
   }
 
   /**

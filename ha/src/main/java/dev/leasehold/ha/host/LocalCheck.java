@@ -3,6 +3,7 @@ package dev.leasehold.ha.host;
 
 import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.state.Records;
 import dev.leasehold.ha.host.GuestChecker.Examination;
 import dev.leasehold.ha.record.DiskIdentity;
 import dev.leasehold.ha.record.FailoverObstacle;
@@ -10,6 +11,7 @@ import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.HostCpu;
 import dev.leasehold.ha.record.Verdicts.StartVerdict;
 import dev.leasehold.libvirt.client.Capabilities;
 import dev.leasehold.libvirt.domain.HostNeeds;
@@ -19,7 +21,9 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -39,19 +43,26 @@ public final class LocalCheck implements GuestChecker.CheckPort {
   private final Path leases;
   private final LongSupplier nanos;
   private final Hypervisor libvirt;
+  private final CpuComparison cpus;
   private final HostInventory firstInventory = new HostInventory();
   private final Examinations examinations = new Examinations();
 
   /** A CD that hangs must leave time for the rest of the examination. */
   private final MediaProbe media = new MediaProbe(EXAMINATION.dividedBy(2));
 
-  /** Reads nothing yet. */
+  /**
+   * Reads nothing yet.
+   *
+   * @param runtime records that outlast the daemon, but not a boot
+   * @param nanos the time since the boot
+   */
   public LocalCheck(
       LeaseholdConfig config,
       GuestStore store,
       StoreWatch watch,
       String machine,
       Capabilities libvirt,
+      Records runtime,
       LongSupplier nanos) {
     this.store = store;
     this.watch = watch;
@@ -59,6 +70,17 @@ public final class LocalCheck implements GuestChecker.CheckPort {
     this.leases = Path.of(config.diskLeaseDir());
     this.nanos = nanos;
     this.libvirt = new Hypervisor(libvirt, nanos);
+    this.cpus = new CpuComparison(this.libvirt, runtime, nanos);
+  }
+
+  /** Compares this host's processor with those in the offers of other hosts, and returns it. */
+  public Optional<HostCpu> compareCpus(List<GuestStore.Offer> offers) {
+    Map<String, HostCpu> others = new HashMap<>();
+    for (GuestStore.Offer offer : offers) {
+      offer.verdicts().cpu().ifPresent(cpu -> others.put(offer.machine(), cpu));
+    }
+    others.remove(machine);
+    return cpus.update(others);
   }
 
   @Override
@@ -90,14 +112,15 @@ public final class LocalCheck implements GuestChecker.CheckPort {
 
   private Examination ofOwnGuest(RecordWithArchive guest) throws IOException {
     StartVerdict own = OwnGuestCheck.of(guest, filesOf(guest.record()), Mounts.own(), inventory());
-    List<HostNeeds.Need> needs =
-        guest
-            .archive()
-            .xml(GuestArchive.RUNNING)
-            .flatMap(it -> HostNeeds.parse(new String(it, StandardCharsets.UTF_8)))
-            .map(HostNeeds::needs)
-            .orElse(List.of());
+    List<HostNeeds.Need> needs = needsOfRun(guest).map(HostNeeds::needs).orElse(List.of());
     return host -> own.withDeadLink(host.deadLink(needs));
+  }
+
+  private static Optional<HostNeeds> needsOfRun(RecordWithArchive guest) throws IOException {
+    return guest
+        .archive()
+        .xml(GuestArchive.RUNNING)
+        .flatMap(it -> HostNeeds.parse(new String(it, StandardCharsets.UTF_8)));
   }
 
   /**
@@ -123,11 +146,13 @@ public final class LocalCheck implements GuestChecker.CheckPort {
     boolean ejects = plan.ejects();
     Optional<FailoverObstacle> ofVolumes =
         LogicalVolumes.HOST.obstacle(DiskIdentities.recordedData(record, plan.domain()));
+    Optional<HostNeeds.Emulation> running = needsOfRun(guest).map(HostNeeds::emulation);
     return host ->
         (check.isArriving(host)
                 ? StartVerdict.arriving(record)
                 : StartVerdict.on(record, check.forecast(host, libvirt, ofVolumes)))
             .ejecting(ejects)
+            .withLiveObstacle(running.flatMap(it -> cpus.obstacle(record, it)))
             .withDeadLink(check.deadLink(host));
   }
 

@@ -116,6 +116,8 @@ public final class Verdicts {
   /** The fingerprints of the guests that are migrating to the host, sorted. */
   private final long[] arriving;
 
+  private final Optional<HostCpu> cpu;
+
   private Verdicts(
       long[] checked,
       Map<Long, FailoverObstacle> obstacles,
@@ -123,7 +125,8 @@ public final class Verdicts {
       Map<Long, HugePages> hugePages,
       Map<Long, String> deadLinks,
       long[] ejecting,
-      long[] arriving) {
+      long[] arriving,
+      Optional<HostCpu> cpu) {
     this.checked = checked;
     this.obstacles = obstacles;
     this.liveObstacles = liveObstacles;
@@ -131,6 +134,7 @@ public final class Verdicts {
     this.deadLinks = deadLinks;
     this.ejecting = ejecting;
     this.arriving = arriving;
+    this.cpu = cpu;
     Arrays.sort(checked);
     Arrays.sort(ejecting);
     Arrays.sort(arriving);
@@ -158,7 +162,18 @@ public final class Verdicts {
         all.stream()
             .filter(StartVerdict::isArriving)
             .mapToLong(StartVerdict::fingerprint)
-            .toArray());
+            .toArray(),
+        Optional.empty());
+  }
+
+  /** Returns these verdicts with another value of {@link #cpu}. */
+  public Verdicts withCpu(Optional<HostCpu> found) {
+    return new Verdicts(checked.clone(), obstacles, liveObstacles, hugePages, deadLinks, ejecting.clone(), arriving.clone(), found);
+  }
+
+  /** Returns the host's processor; empty if the host cannot describe it. */
+  public Optional<HostCpu> cpu() {
+    return cpu;
   }
 
   /**
@@ -263,6 +278,7 @@ public final class Verdicts {
         .putItems("live_obstacle", itemsOf(liveObstacles))
         .putItems("takes", takers)
         .putItems("no_carrier", deadLinks().stream().map(this::guestsOn).toList());
+    cpu.ifPresent(it -> it.putInto(offer));
     if (arriving.length > 0) {
       offer.put("arriving", encode(arriving));
     }
@@ -314,7 +330,8 @@ public final class Verdicts {
         hugePages,
         deadLinks,
         offer.find("ejecting", Verdicts::decode).orElse(new long[0]),
-        offer.find("arriving", Verdicts::decode).orElse(new long[0]));
+        offer.find("arriving", Verdicts::decode).orElse(new long[0]),
+        HostCpu.in(offer));
   }
 
   private static String encode(long[] fingerprints) {
@@ -343,6 +360,7 @@ public final class Verdicts {
         && Arrays.equals(arriving, that.arriving)
         && obstacles.equals(that.obstacles)
         && liveObstacles.equals(that.liveObstacles)
+        && cpu.equals(that.cpu)
         && hugePages.equals(that.hugePages)
         && deadLinks.equals(that.deadLinks);
   }

@@ -79,6 +79,11 @@ class HostSuitabilityTest implements Capabilities {
   }
 
   @Override
+  public List<String> featuresOf(String model) throws LibvirtException {
+    throw LibvirtException.refused("Unknown CPU model " + model);
+  }
+
+  @Override
   public Optional<String> objectionTo(String hardware) {
     return Optional.of("unknown sound model").filter(_ -> hardware.contains("newfangled"));
   }

@@ -3,6 +3,7 @@ package dev.leasehold.libvirt.client;
 
 import dev.leasehold.libvirt.domain.DomainCapabilities;
 import dev.leasehold.libvirt.domain.HostNeeds.Emulation;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
@@ -16,6 +17,9 @@ public interface Capabilities {
 
   /** Whether the host has all features of a guest's CPU; refused if it cannot compare that CPU. */
   boolean hasCpu(Emulation guest) throws LibvirtException;
+
+  /** Returns the features of a CPU model of x86_64; refused if libvirt does not know the model. */
+  List<String> featuresOf(String model) throws LibvirtException;
 
   /**
    * Says why libvirt would not accept a definition; empty if it would.

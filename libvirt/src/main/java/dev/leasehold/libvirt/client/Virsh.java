@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.client;
 
+import dev.leasehold.libvirt.domain.Cpu;
 import dev.leasehold.libvirt.domain.DomainCapabilities;
 import dev.leasehold.libvirt.domain.HostNeeds.Emulation;
 import dev.leasehold.libvirt.leases.Guest;
@@ -167,7 +168,7 @@ public final class Virsh implements Libvirt {
   @Override
   public DomainCapabilities limits(Emulation guest) throws LibvirtException {
     return DomainCapabilities.parse(ask("", about("domcapabilities", "--emulatorbin", guest)))
-        .orElse(new DomainCapabilities(0, List.of(), List.of()));
+        .orElse(DomainCapabilities.UNKNOWN);
   }
 
   @Override
@@ -184,6 +185,25 @@ public final class Virsh implements Libvirt {
       }
       throw e;
     }
+  }
+
+  @Override
+  public List<String> featuresOf(String model) throws LibvirtException {
+    String cpu = new Cpu(model, "", List.of(), List.of()).toXml();
+    // cpu-baseline takes only the CPU of a host, which has an architecture instead of a mode.
+    String ofHost = cpu.replaceFirst("<cpu[^>]*>", "<cpu><arch>" + Cpu.ARCH + "</arch>");
+    return cpuIn(feed(ofHost, "cpu-baseline", INPUT, "--features")).required();
+  }
+
+  /** Returns the best CPU for a guest that has only the features which all given CPUs have. */
+  public Cpu baseline(List<Cpu> cpus) throws LibvirtException {
+    String all = cpus.stream().map(Cpu::toXml).collect(Collectors.joining());
+    return cpuIn(feed(all, "hypervisor-cpu-baseline", INPUT));
+  }
+
+  private static Cpu cpuIn(String answer) throws LibvirtException {
+    return Cpu.parse(answer)
+        .orElseThrow(() -> LibvirtException.refused("libvirt has named no CPU"));
   }
 
   /**

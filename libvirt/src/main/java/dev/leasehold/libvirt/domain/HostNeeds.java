@@ -61,6 +61,7 @@ public record HostNeeds(
    * @param cpu a {@code <cpu>} element with the model and its features; empty if the guest takes
    *     what the host has
    * @param isCpuEnforced whether libvirt refuses the start if the host lacks a feature of that CPU
+   * @param seenCpu the CPU that the guest sees, if this is the definition of a running guest
    * @param displays the types of the {@code <graphics>} elements
    * @param videoModels the models of the {@code <video>} elements
    */
@@ -72,8 +73,14 @@ public record HostNeeds(
       long vcpus,
       String cpu,
       boolean isCpuEnforced,
+      Optional<Cpu> seenCpu,
       List<String> displays,
-      List<String> videoModels) {}
+      List<String> videoModels) {
+    /** Returns the needs of a guest that leaves all to libvirt but its type and its CPU. */
+    public static Emulation of(String type, String cpu) {
+      return new Emulation(type, "", "", "", 0, cpu, true, Optional.empty(), List.of(), List.of());
+    }
+  }
 
   /** Reads the needs of a {@code <domain>}; empty if the text is no XML. */
   public static Optional<HostNeeds> parse(String xml) {
@@ -225,6 +232,7 @@ public record HostNeeds(
             .orElse("")
             .intern(),
         cpu.filter(it -> !it.is("check", "none")).isPresent(),
+        Cpu.ofGuest(domain),
         domain.all("devices", "graphics").map(it -> it.attribute("type").intern()).toList(),
         domain.all("devices", "video", "model").map(it -> it.attribute("type").intern()).toList());
   }

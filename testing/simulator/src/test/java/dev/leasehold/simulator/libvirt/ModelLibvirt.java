@@ -487,6 +487,11 @@ final class ModelLibvirt implements Libvirt {
   }
 
   @Override
+  public List<String> featuresOf(String model) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
   public Set<String> secrets() {
     return Set.of();
   }
