@@ -143,6 +143,7 @@ public final class LibvirtMoves implements GuestMoves {
       case TRANSIENT_DISK -> domain.has(Feature.TRANSIENT_DISK);
       case SNAPSHOTS -> !LibvirtFiles.names(SnapshotList.directoryOf(guest.name())).isEmpty();
       case UNPORTABLE_SNAPSHOTS -> !guest.canParkSnapshots();
+      case HOST_CPU -> domain.has(Feature.HOST_CPU);
       case PEER_MEMORY -> domain.has(Feature.PEER_MEMORY);
       case REQUIRED_MEDIUM -> domain.has(Feature.REQUIRED_MEDIUM);
       case PAUSED -> !status.isRunning();

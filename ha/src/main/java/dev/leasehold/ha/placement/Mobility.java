@@ -36,6 +36,8 @@ public record Mobility(
     UNPORTABLE_SNAPSHOTS,
     /** QEMU does not migrate the guest, because of a {@code <shmem>} device. */
     PEER_MEMORY,
+    /** The guest sees the whole processor of its host, and would crash on a lesser one. */
+    HOST_CPU,
     /** libvirt migrates the guest only to a host that has its CDs. */
     REQUIRED_MEDIUM,
     /** The guest's CPUs are stopped, so it cannot shut down. */

@@ -171,7 +171,14 @@ public final class MovePlan {
     Subject subject =
         record
             .map(Subject::of)
-            .orElse(new Subject(guest.uuid(), guest.name(), request.machine(), memory, record));
+            .orElse(
+                new Subject(
+                    guest.uuid(),
+                    guest.name(),
+                    request.machine(),
+                    memory,
+                    record,
+                    mobility.has(Limit.HOST_CPU)));
     Step step = decide(subject, mobility, failure);
     if (step instanceof Stay) {
       round.keep(subject);

@@ -253,9 +253,7 @@ public final class Placement {
       }
       Verdicts found = offer.verdicts();
       Optional<FailoverObstacle> notLive =
-          terms.way() == Terms.Way.LIVE
-              ? guest.record().flatMap(found::liveObstacle)
-              : Optional.empty();
+          terms.way() == Terms.Way.LIVE ? liveObstacle(guest, found) : Optional.empty();
       if (notLive.isPresent()) {
         return new Fit.OnlyCold(notLive.get());
       }
@@ -268,6 +266,16 @@ public final class Placement {
           deathsOf(offer.machine()).size() > 1,
           others > 0 && !isExpectedOn(offer, guest) && guest.memory() + others > host.room.memory(),
           guest.record().filter(found::ejects).isPresent());
+    }
+
+    private Optional<FailoverObstacle> liveObstacle(Subject guest, Verdicts found) {
+      if (!guest.hasHostCpu()) {
+        return guest.record().flatMap(found::liveObstacle);
+      }
+      return facts
+          .offerOf(guest.machine())
+          .flatMap(it -> it.verdicts().cpu())
+          .flatMap(source -> found.cpu().flatMap(it -> it.obstacleToGuestsOf(source)));
     }
 
     private boolean isExpectedOn(Offer host, Subject guest) {

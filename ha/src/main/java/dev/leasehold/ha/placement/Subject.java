@@ -11,9 +11,21 @@ import java.util.UUID;
  * @param machine the id of the host on which the guest runs, or has last run
  * @param memory the guest's memory in MiB
  * @param record empty for a guest without leases, which no other host has checked
+ * @param hasHostCpu whether a guest without a record sees the whole processor of its host
  */
 public record Subject(
-    UUID uuid, String name, String machine, long memory, Optional<GuestRecord> record) {
+    UUID uuid,
+    String name,
+    String machine,
+    long memory,
+    Optional<GuestRecord> record,
+    boolean hasHostCpu) {
+
+  /** Creates a subject of whose processor nothing is known beside its record. */
+  public Subject(
+      UUID uuid, String name, String machine, long memory, Optional<GuestRecord> record) {
+    this(uuid, name, machine, memory, record, false);
+  }
 
   /** Returns the subject for a guest with a record. */
   public static Subject of(GuestRecord guest) {

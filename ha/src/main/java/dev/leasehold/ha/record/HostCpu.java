@@ -83,6 +83,16 @@ public record HostCpu(
                 REMEDY));
   }
 
+  /**
+   * Says why no guest with the whole processor of another host can migrate live to this host.
+   * Features that an update has added there since the boot do not count.
+   */
+  public Optional<FailoverObstacle> obstacleToGuestsOf(HostCpu source) {
+    return type.equals(source.type)
+        ? obstacle(source.vendor, source.versions.getFirst().features())
+        : Optional.empty();
+  }
+
   /** Names the first of some features, and counts the others. */
   public static String named(List<String> features) {
     return features.size() <= NAMED_FEATURES

@@ -168,7 +168,15 @@ public final class Verdicts {
 
   /** Returns these verdicts with another value of {@link #cpu}. */
   public Verdicts withCpu(Optional<HostCpu> found) {
-    return new Verdicts(checked.clone(), obstacles, liveObstacles, hugePages, deadLinks, ejecting.clone(), arriving.clone(), found);
+    return new Verdicts(
+        checked.clone(),
+        obstacles,
+        liveObstacles,
+        hugePages,
+        deadLinks,
+        ejecting.clone(),
+        arriving.clone(),
+        found);
   }
 
   /** Returns the host's processor; empty if the host cannot describe it. */

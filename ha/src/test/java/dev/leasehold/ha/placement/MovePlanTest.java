@@ -9,6 +9,7 @@ import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.Home;
+import dev.leasehold.ha.record.HostCpu;
 import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.MoveCause;
 import dev.leasehold.ha.record.Policy;
@@ -49,6 +50,7 @@ class MovePlanTest {
   /** The numbers of the hosts whose bridge has no carrier. */
   private final Set<Integer> unplugged = new HashSet<>();
 
+  private final Map<Integer, HostCpu> cpus = new HashMap<>();
   private Optional<String> target = Optional.empty();
   private Optional<MoveCause> failure = Optional.empty();
   private long committed;
@@ -77,7 +79,8 @@ class MovePlanTest {
                         .ejecting(lackingCd.contains(it.guest().name() + ">kvm" + host)))
             .toList();
     MemoryCapacity room = new MemoryCapacity(total, total - committed, List.of());
-    return SampleOffers.of(host, room, false, Verdicts.of(verdicts));
+    return SampleOffers.of(
+        host, room, false, Verdicts.of(verdicts).withCpu(Optional.ofNullable(cpus.get(host))));
   }
 
   /** Returns the step of each guest, in a few words. */
@@ -106,6 +109,19 @@ class MovePlanTest {
       case MovePlan.MoveCold move -> move.host() + " cold" + (move.ejects() ? " without CD" : "");
       case MovePlan.Stay stay -> stay.isPending() ? "waits" : "stays";
     };
+  }
+
+  @Test
+  void aGuestWithoutARecordAvoidsALesserProcessorIfItSeesItsOwn() {
+    List<HostCpu.Version> newer = List.of(new HostCpu.Version(0, List.of("aes", "adx")));
+    List<HostCpu.Version> older = List.of(new HostCpu.Version(0, List.of("aes")));
+    cpus.put(1, new HostCpu("kvm", "Broadwell", "Intel", List.of(), newer, List.of()));
+    cpus.put(2, new HostCpu("kvm", "Haswell", "Intel", List.of(), older, List.of("adx")));
+    runsWithoutRecord("a", 1, Limit.HOST_CPU);
+    runsWithoutRecord("b", 1);
+    assertThat(plan(Way.LIVE)).containsExactly("kvm3", "kvm2");
+    target = Optional.of("kvm2");
+    assertThat(plan(Way.LIVE_OR_COLD)).containsExactly("stays", "kvm2");
   }
 
   @Test

@@ -84,6 +84,8 @@ public record Domain(
     TRANSIENT_DISK,
     /** The guest shares memory with its host, in a role in which QEMU does not migrate it. */
     PEER_MEMORY,
+    /** KVM gives the guest the whole processor of its host. */
+    HOST_CPU,
     /** The guest has a CD or floppy disk that libvirt does not drop on a host which lacks it. */
     REQUIRED_MEDIUM,
     /** A program in the running guest has opened the channel of QEMU's guest agent. */
@@ -267,6 +269,8 @@ public record Domain(
               .anyMatch(it -> !it.attribute("socket").isEmpty());
       case ONE_SHOT -> endsAtReboot(domain) && domain.has("os", "kernel");
       case TRANSIENT_DISK -> domain.has("devices", "disk", "transient");
+      case HOST_CPU ->
+          domain.is("type", "kvm") && Cpu.ofGuest(domain).filter(Cpu::isPassthrough).isPresent();
       case PEER_MEMORY -> domain.all("devices", "shmem").anyMatch(it -> !it.is("role", "master"));
       case REQUIRED_MEDIUM ->
           domain
