@@ -14,6 +14,7 @@ import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.Name;
 import java.time.Duration;
@@ -288,7 +289,7 @@ public final class HostAlarms {
     return hosts.isEmpty()
         || hosts.stream()
             .filter(it -> hostId.isEmpty() || hostId.equals(Long.toString(it.hostId())))
-            .filter(it -> !isFenced(it) && HostNames.mayBeOf(it.ownerName().toString(), name))
+            .filter(it -> !isFenced(it) && DeltaHostName.in(it.ownerName()).standsFor(name))
             .anyMatch(
                 it ->
                     switch (it.state()) {

@@ -12,11 +12,11 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.PublishedAlarms;
 import dev.leasehold.ha.record.PublishedAlarms.Message;
 import dev.leasehold.ha.record.PublishedAlarms.Restart;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Absence;
-import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.status.HostAbsent;
 import dev.leasehold.report.status.Incident;
 import dev.leasehold.report.status.Incidents;
@@ -542,7 +542,7 @@ public final class Messenger {
           && before.flatMap(it -> MessageText.guestOf(it, report)).stream()
               .allMatch(
                   it ->
-                      it.state() == Guest.State.STOPPED || (it.hasProcess() && isAlive(it.host())));
+                      it.state() == GuestState.STOPPED || (it.hasProcess() && isAlive(it.host())));
     }
 
     /**
@@ -583,7 +583,7 @@ public final class Messenger {
 
     private boolean isRestarting() {
       return report.guests().stream()
-          .anyMatch(it -> it.state() == Guest.State.FAILING_OVER && it.failoverAt().isEmpty());
+          .anyMatch(it -> it.state() == GuestState.FAILING_OVER && it.failoverAt().isEmpty());
     }
 
     /**

@@ -39,6 +39,7 @@ import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.socket.InheritedDescriptors;
 import dev.leasehold.linux.socket.RebindingListener;
 import dev.leasehold.linux.socket.SocketFile;
+import dev.leasehold.ondisk.DeltaHostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
@@ -278,7 +279,7 @@ public final class LibvirtService extends Service {
     String own = config.hostName().orElseGet(HostName::current);
     try {
       return context.manager().lockspaces().hostStatus(DaemonContext.STORE).stream()
-          .allMatch(host -> HostNames.mayBeOf(host.ownerName().toString(), own));
+          .allMatch(host -> DeltaHostName.in(host.ownerName()).standsFor(own));
     } catch (LeaseException e) {
       return false;
     }

@@ -203,7 +203,7 @@ class StatusBesideDaemonTest {
                   + CLOCK
                   + " unless one does")
           .containsPattern("this host        AT RISK: host id 5, not renewed for [0-9]+ s")
-          .containsPattern("exclusive +5 AT RISK +" + holder.pid() + " ");
+          .containsPattern(held);
       box.query(text).expect(65);
     }
   }
