@@ -4,12 +4,12 @@ package dev.leasehold.ha.record;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import java.net.URLDecoder;
-import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /**
  * A site's rules on where a guest may run, or on which guests a host takes. They are part of a
@@ -26,6 +26,7 @@ public record PlacementRules(List<String> only, String together, String apart, b
   public static final PlacementRules NONE = new PlacementRules(List.of(), "", "", false);
 
   private static final String HOST_PREFIX = "named-";
+  private static final Pattern HOST_SUBJECT = Pattern.compile(HOST_PREFIX + "([a-z0-9-]|_[0-9A-F]{2})+");
 
   /** Sorts and copies the hosts. */
   public PlacementRules {
@@ -33,18 +34,26 @@ public record PlacementRules(List<String> only, String together, String apart, b
   }
 
   /**
-   * Returns the name of the policy with a host's rules. Its other policy ends with its machine id.
+   * Returns the name of the policy with a host's rules. The host's drain and pause are in another
+   * policy, under its machine id. The name of a record has no dots, so {@code kvm1.lan} becomes
+   * {@code named-kvm1_2Elan}.
    */
   public static String subjectOf(String host) {
-    return HOST_PREFIX + URLEncoder.encode(host.toLowerCase(Locale.ROOT), StandardCharsets.UTF_8);
+    StringBuilder subject = new StringBuilder(HOST_PREFIX);
+    for (byte it : host.toLowerCase(Locale.ROOT).getBytes(StandardCharsets.UTF_8)) {
+      boolean isPlain = (it >= 'a' && it <= 'z') || (it >= '0' && it <= '9') || it == '-';
+      subject.append(isPlain ? Character.toString(it) : "_%02X".formatted(it));
+    }
+    return subject.toString();
   }
 
   /** Returns the host whose rules a policy has; empty for the policy of a guest or a machine. */
   public static Optional<String> hostOf(String subject) {
-    return subject.startsWith(HOST_PREFIX)
-        ? Optional.of(
-            URLDecoder.decode(subject.substring(HOST_PREFIX.length()), StandardCharsets.UTF_8))
-        : Optional.empty();
+    if (!HOST_SUBJECT.matcher(subject).matches()) {
+      return Optional.empty();
+    }
+    String escaped = subject.substring(HOST_PREFIX.length()).replace('_', '%');
+    return Optional.of(URLDecoder.decode(escaped, StandardCharsets.UTF_8));
   }
 
   /** Returns these rules with other allowed hosts. */

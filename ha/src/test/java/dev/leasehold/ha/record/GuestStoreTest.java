@@ -465,6 +465,24 @@ class GuestStoreTest {
   }
 
   @Test
+  void rulesReachAnotherHostWhateverAHostIsCalled() throws IOException {
+    PlacementRules ofGuest = new PlacementRules(List.of("kvm1.lan", "kvm 2"), "shop", "dns", false);
+    store.change("web", it -> it.withRules(_ -> ofGuest));
+    List<String> names = List.of("kvm1", "kvm1.example.com", "kvm_2e", "küche+1 %");
+    for (String name : names) {
+      store.change(PlacementRules.subjectOf(name), it -> it.withRules(own -> own.withReserved(true)));
+    }
+
+    Map<String, Policy> read = host("kvm2", key, CLUSTER).policies();
+    assertThat(read).containsEntry("web", Policy.DEFAULT.withRules(_ -> ofGuest));
+    assertThat(
+            read.entrySet().stream()
+                .filter(it -> it.getValue().rules().isReserved())
+                .map(it -> PlacementRules.hostOf(it.getKey()).orElseThrow()))
+        .containsExactlyInAnyOrderElementsOf(names);
+  }
+
+  @Test
   void theCopyOfAPolicyOutlivesAChangeOfTheKeyButNoTheftAndNoRetirement() throws IOException {
     store.change("m1", it -> it.withDrained(true));
     store.change("m2", it -> it.withDrained(true));
