@@ -6,6 +6,7 @@ import dev.leasehold.cluster.state.Records;
 import dev.leasehold.ha.ports.GuestProcess;
 import dev.leasehold.ha.ports.Ports;
 import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.PlacementRules;
 import dev.leasehold.ha.record.Reply;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.RequestOutcome;
@@ -379,11 +380,27 @@ final class OrderBook {
         all.stream()
             .filter(it -> it.stage() == Stage.QUEUED && ordersOf(it.guest()).getFirst().isSame(it))
             .filter(it -> !it.isMove() || !unready.contains(it.guest()))
-            .findFirst()
+            .min(Comparator.comparing(Order::guest, groupsFirst()))
             .ifPresent(next::add);
       }
     }
     return next;
+  }
+
+  /**
+   * Lets the guests of groups move before all others, and each group that stays together in one go.
+   * So a rule is broken only briefly, and no other guest takes the memory that a group needs.
+   */
+  private Comparator<UUID> groupsFirst() {
+    Optional<ClusterSnapshot> snapshot = cluster.last();
+    return Comparator.comparing(
+        guest ->
+            snapshot
+                .map(it -> it.facts().policyOf(guest.toString()).rules())
+                .orElse(PlacementRules.NONE),
+        Comparator.comparing((PlacementRules it) -> it.together().isEmpty())
+            .thenComparing(PlacementRules::together)
+            .thenComparing(it -> it.apart().isEmpty()));
   }
 
   private boolean keepsTurn(Order order) {
@@ -480,6 +497,7 @@ final class OrderBook {
     List<GuestProcess> chosen =
         guests.processes().stream()
             .filter(it -> isOfAll || it.guest().uuid().equals(subject))
+            .sorted(Comparator.comparing(it -> it.guest().uuid(), groupsFirst()))
             .toList();
     if (chosen.isEmpty() && !isOfAll) {
       finish(job, Code.HAS_LEFT.of(guests.nameOf(subject), ports.hostName()));

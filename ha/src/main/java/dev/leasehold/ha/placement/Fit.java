@@ -31,7 +31,7 @@ public sealed interface Fit {
    * @param doubt why the host's libvirt may refuse the guest
    * @param deadLink a bridge or an interface of the guest that has no carrier there
    * @param breach the rule that the guest breaks there, which is never a strict one
-   * @param mates how many guests the host has from which the guest is to stay apart
+   * @param rivals how many guests the host has from which the guest is to stay apart
    * @param isFlapping whether the host has died more than once within an hour
    * @param crowdsOut whether the guest takes the memory of guests that are to follow their group
    * @param ejects whether the host would start the guest without one of its CDs
@@ -40,7 +40,7 @@ public sealed interface Fit {
       Optional<FailoverObstacle> doubt,
       Optional<String> deadLink,
       Optional<Breach> breach,
-      int mates,
+      int rivals,
       boolean isFlapping,
       boolean crowdsOut,
       boolean ejects)
@@ -50,7 +50,7 @@ public sealed interface Fit {
         Comparator.comparing((Fits it) -> it.doubt().isPresent())
             .thenComparing(it -> it.deadLink().isPresent())
             .thenComparing(it -> it.breach().isPresent())
-            .thenComparingInt(Fits::mates)
+            .thenComparingInt(Fits::rivals)
             .thenComparing(Fits::isFlapping)
             .thenComparing(Fits::crowdsOut);
   }

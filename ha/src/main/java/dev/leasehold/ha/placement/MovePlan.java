@@ -140,7 +140,7 @@ public final class MovePlan {
       List<GuestRecord> leaving) {
     this.request = request;
     this.facts = facts;
-    this.round = new Placement(facts).newRound(leaving, List.of());
+    this.round = new Placement(facts).newRoundOfMoves(leaving, this::canMove);
     unpublished.forEach(round::promise);
     this.unknownTarget =
         request
@@ -148,6 +148,12 @@ public final class MovePlan {
             .filter(request::allows)
             .filter(
                 host -> facts.offers().stream().noneMatch(it -> it.host().equalsIgnoreCase(host)));
+  }
+
+  /** Whether a host's verdict allows the migration of a guest, or else a permitted cold move. */
+  private boolean canMove(GuestRecord guest, Offer host) {
+    boolean migrates = request.way() != Way.COLD && host.verdicts().liveObstacle(guest).isEmpty();
+    return migrates || (request.way() != Way.LIVE && host.verdicts().doubt(guest).isEmpty());
   }
 
   /** Returns the record of a guest's present run on this host, if it has one. */
@@ -179,13 +185,16 @@ public final class MovePlan {
     return step;
   }
 
-  /**
-   * Whether nothing on a guest's own host keeps the guest from the way that the user has allowed.
-   */
+  /** Whether a guest can leave in a way that the user has allowed, if some host takes it. */
   public static boolean mayLeave(GuestRecord guest, Mobility mobility, Way way) {
+    boolean migrates = way != Way.COLD && mobility.obstacleToMigration().isEmpty();
     return guest.guest().hostBinding().isEmpty()
         && mobility.obstacleToAnyMove().isEmpty()
-        && (way != Way.LIVE || mobility.obstacleToMigration().isEmpty());
+        && (migrates || mayMoveCold(mobility, way));
+  }
+
+  private static boolean mayMoveCold(Mobility mobility, Way way) {
+    return way != Way.LIVE && !mobility.has(Limit.PAUSED);
   }
 
   private Step decide(Subject guest, Mobility mobility, Optional<MoveCause> failure) {
@@ -224,10 +233,10 @@ public final class MovePlan {
   }
 
   /** A user who names the target of a live migration only gets a warning if it has no room. */
-  private Choice choose(Subject guest, boolean isLive, Predicate<Offer> isPreferred) {
-    // A guest that needs a cold move which is not allowed stays for that reason, and not for its
-    // group.
-    boolean ignoresRules = request.ignoresRules() || (!isLive && request.way() == Way.LIVE);
+  private Choice choose(Subject guest, Mobility mobility, boolean isLive, Predicate<Offer> isPreferred) {
+    // A guest that needs a cold move and cannot make one stays anyway. Its message is to name that
+    // cause, and not its group.
+    boolean ignoresRules = request.ignoresRules() || (!isLive && !mayMoveCold(mobility, request.way()));
     Terms terms =
         new Terms(
             isLive ? Terms.Way.LIVE : Terms.Way.COLD,
@@ -252,7 +261,7 @@ public final class MovePlan {
     GuestRecord record = guest.record().orElseThrow();
     String name = guest.name();
     boolean isLive = noMigration.isEmpty();
-    Choice any = choose(guest, isLive, _ -> true);
+    Choice any = choose(guest, mobility, isLive, _ -> true);
     if (any.target().isEmpty() && any.onlyCold().isPresent() && !any.isPending()) {
       return withRecord(
           guest, mobility, Optional.of(Code.ONLY_COLD.of(any.onlyCold().get().message())));
@@ -260,6 +269,7 @@ public final class MovePlan {
     Choice best =
         choose(
             guest,
+            mobility,
             isLive,
             host ->
                 !host.verdicts().ejects(record)
@@ -331,7 +341,7 @@ public final class MovePlan {
   // ---- guests that no other host has checked ----
 
   private Step withoutRecord(Subject guest, Mobility mobility, Optional<MoveCause> noMigration) {
-    Choice choice = choose(guest, noMigration.isEmpty(), _ -> true);
+    Choice choice = choose(guest, mobility, noMigration.isEmpty(), _ -> true);
     if (choice.target().isEmpty()) {
       MoveCause noTarget = Code.NO_TARGET.of(choice.obstacle().orElseThrow().message());
       return new Stay(noMigration, request.withLoss(noTarget, guest.name()), false);

@@ -22,6 +22,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -120,7 +121,7 @@ public final class Placement {
   }
 
   /**
-   * Places guests that fail over at the same time. This does not ask whether a guest may leave:
+   * Places the guests of a host that has died. This does not ask whether a guest may leave:
    * {@link FailoverForecast} knows what binds a guest to its host.
    *
    * @return a choice for each guest, in the order of a failover
@@ -128,6 +129,7 @@ public final class Placement {
   public List<Choice> of(Collection<GuestRecord> guests) {
     List<GuestRecord> ordered = guests.stream().sorted(FailoverFacts.order(facts.rank())).toList();
     Round round = newRound(ordered, List.of());
+    ordered.forEach(it -> round.loseCompanionsOf(Subject.of(it)));
     List<Choice> choices = new ArrayList<>();
     for (GuestRecord guest : ordered) {
       Choice choice = round.choose(Subject.of(guest), Terms.FAILOVER, _ -> true);
@@ -150,7 +152,16 @@ public final class Placement {
    *     calls {@link Round#pass} when it is their turn
    */
   Round newRound(List<GuestRecord> leaving, List<GuestRecord> ahead) {
-    return new Round(leaving, ahead);
+    return new Round(leaving, ahead, (_, _) -> true);
+  }
+
+  /**
+   * Begins the placement of a drain or a move.
+   *
+   * @param canMove whether a leaving guest can reach a host in a way that the user has allowed
+   */
+  Round newRoundOfMoves(List<GuestRecord> leaving, BiPredicate<GuestRecord, Offer> canMove) {
+    return new Round(leaving, List.of(), canMove);
   }
 
   /** Returns the deaths of a machine in the last hour. */
@@ -176,7 +187,11 @@ public final class Placement {
      */
     private long free;
 
-    /** A host publishes its room only some time after a start, but the records show it at once. */
+    /**
+     * A host publishes its room only some time after a start, but the records show it at once.
+     *
+     * @param recorded the MiB of the guests that the records have on this host
+     */
     Target(Offer offer, long recorded) {
       MemoryCapacity published = offer.room();
       this.offer = offer;
@@ -204,7 +219,13 @@ public final class Placement {
     /** For each machine, the MiB of the followers whose group is there. */
     private final Map<String, Long> expected = new HashMap<>();
 
-    private Round(List<GuestRecord> leaving, List<GuestRecord> early) {
+    private final BiPredicate<GuestRecord, Offer> canMove;
+
+    private Round(
+        List<GuestRecord> leaving,
+        List<GuestRecord> early,
+        BiPredicate<GuestRecord, Offer> canMove) {
+      this.canMove = canMove;
       for (Offer offer : takers) {
         hosts.put(offer.machine(), new Target(offer, recorded.getOrDefault(offer.machine(), 0L)));
       }
@@ -223,6 +244,17 @@ public final class Placement {
       expectFollowers();
     }
 
+    /** The guests of a group that do not fail over end with their host, and hold nobody there. */
+    private void loseCompanionsOf(Subject guest) {
+      for (RuleBook.Mate mate : book.companionsOf(guest)) {
+        if (mate.machine().equals(guest.machine())) {
+          book.remove(mate.guest());
+          expectFollowers();
+        }
+      }
+    }
+
+    /** Sums up the memory that the followers of each group will need on the group's new host. */
     private void expectFollowers() {
       expected.clear();
       for (List<Subject> group : followers.values()) {
@@ -275,7 +307,9 @@ public final class Placement {
     }
 
     /**
-     * Says why a host cannot take a guest, whatever the rules are, if it needs so many MiB there.
+     * Says why a host cannot take a guest, whatever the rules are.
+     *
+     * @param memory the MiB that the host must have free
      */
     private Optional<Fit> refusal(Subject guest, Target host, Terms terms, long memory) {
       Offer offer = host.offer;
@@ -305,7 +339,10 @@ public final class Placement {
           : Optional.of(new Fit.Full(host.room, needed, pages));
     }
 
-    /** The first guest of a group to be placed needs a host to which the others can follow it. */
+    /**
+     * Names a guest that could not follow the first guest of its group to a host. If the group may
+     * be split, a guest that no host takes does not count, so that the others still stay together.
+     */
     private Optional<Breach> leftBehind(Subject guest, Target host, Terms terms) {
       String group = book.of(guest).together();
       if (!followers.containsKey(group) || !book.companionsOf(guest).isEmpty()) {
@@ -313,15 +350,26 @@ public final class Placement {
       }
       long memory = guest.memory() + expected.getOrDefault(host.offer.machine(), 0L);
       for (Subject mate : followers.get(group)) {
-        if (!mate.uuid().equals(guest.uuid())) {
+        if (mate.uuid().equals(guest.uuid())) {
+          continue;
+        }
+        if (book.breach(mate, host.offer.host(), host.offer.machine()).isEmpty()
+            && takes(host, mate, terms, memory + mate.memory())) {
           memory += mate.memory();
-          if (book.breach(mate, host.offer.host(), host.offer.machine()).isPresent()
-              || refusal(mate, host, terms, memory).isPresent()) {
-            return Optional.of(new Breach.Together(group, mate.name()));
-          }
+        } else if (!terms.ignoresRules()
+            || hosts.values().stream().anyMatch(it -> takes(it, mate, terms, mate.memory()))) {
+          return Optional.of(new Breach.Together(group, mate.name()));
         }
       }
       return Optional.empty();
+    }
+
+    /** Whether a host takes a leaving guest, whatever its groups are, and has so many MiB free. */
+    private boolean takes(Target host, Subject guest, Terms terms, long memory) {
+      return !host.offer.machine().equals(guest.machine())
+          && book.forbids(guest, host.offer.host()).isEmpty()
+          && refusal(guest, host, terms, memory).isEmpty()
+          && canMove.test(guest.record().orElseThrow(), host.offer);
     }
 
     private Optional<HugePages> pagesOf(Subject guest) {

@@ -93,6 +93,22 @@ public record ClusterSnapshot(
     return factsOf(facts.records(), Liveness::isLive);
   }
 
+  /**
+   * Returns the facts for a move or a start. A host whose renewal is overdue may be healthy. It
+   * takes no guest, but its own guests still hold their groups there.
+   */
+  public FailoverFacts factsOfRequest() {
+    return new FailoverFacts(
+        facts.records(),
+        facts.offers().stream()
+            .map(it -> hosts.liveness(it.member()).isLive() ? it : it.asStale())
+            .toList(),
+        facts.policies(),
+        facts.isAlive(),
+        facts.rank(),
+        facts.now());
+  }
+
   /** Returns the facts with other records, and with another rule for which hosts are alive. */
   public FailoverFacts factsOf(List<GuestRecord> records, Predicate<Liveness> isAlive) {
     return new FailoverFacts(

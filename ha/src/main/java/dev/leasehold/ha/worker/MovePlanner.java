@@ -69,7 +69,7 @@ public record MovePlanner(
     long since = ports.nanos();
     while (true) {
       ClusterSnapshot snapshot = work.freshSnapshot();
-      FailoverFacts facts = snapshot.liveFacts();
+      FailoverFacts facts = snapshot.factsOfRequest();
       MovePlan.Choices choices = choices(facts, target, failed);
       MovePlan plan =
           new MovePlan(choices, facts, promisedMemory(), leaving(guests, choices, facts));
@@ -162,9 +162,11 @@ public record MovePlanner(
     List<GuestRecord> leaving = new ArrayList<>();
     for (GuestRecord record : facts.running()) {
       Guest guest = new Guest(record.uuid(), record.guest().name(), record.run().pid());
+      // A cold move is planned again after its wish has been recorded.
+      boolean isPlanned = planned.stream().anyMatch(it -> it.guest().uuid().equals(record.uuid()));
       if (groups.contains(facts.policyOf(record).rules().together())
           && ports.ranHere(record)
-          && record.wish().isEmpty()
+          && (record.wish().isEmpty() || isPlanned)
           && !done.contains(record.uuid())
           && !ports.daemon().lacksDisks(guest.name())) {
         examine(guest);

@@ -49,6 +49,9 @@ class MovePlanTest {
   /** The numbers of the hosts whose bridge has no carrier. */
   private final Set<Integer> unplugged = new HashSet<>();
 
+  /** The hosts to which a guest cannot migrate, although they could start it, as GUEST>HOST. */
+  private final Set<String> onlyCold = new HashSet<>();
+
   private Optional<String> target = Optional.empty();
   private Optional<MoveCause> failure = Optional.empty();
   private long committed;
@@ -74,6 +77,10 @@ class MovePlanTest {
                 it ->
                     StartVerdict.on(it, Optional.of(doubt).filter(_ -> doubting.contains(host)))
                         .withDeadLink(Optional.of("br0").filter(_ -> unplugged.contains(host)))
+                        .withLiveObstacle(
+                            onlyCold.contains(it.guest().name() + ">kvm" + host)
+                                ? Optional.of(FailoverObstacle.of("its CPU lacks avx2"))
+                                : Optional.empty())
                         .ejecting(lackingCd.contains(it.guest().name() + ">kvm" + host)))
             .toList();
     MemoryCapacity room = new MemoryCapacity(total, total - committed, List.of());
@@ -88,7 +95,7 @@ class MovePlanTest {
             new MovePlan.Choices("m1", target, Set.of(), lostOn, unconnected, way, false),
             new FailoverFacts(records, offers, policies, _ -> true, _ -> 0, SampleRecords.THEN),
             promised,
-            List.of());
+            records.stream().filter(it -> it.run().machine().equals("m1")).toList());
     List<String> steps = new ArrayList<>();
     for (Hosted it : guests) {
       Guest guest = new Guest(SampleRecords.uuid(it.name()), it.name(), 42);
@@ -201,6 +208,35 @@ class MovePlanTest {
     lackingCd.addAll(List.of("a>kvm2", "b>kvm2", "b>kvm3", "optional>kvm2", "optional>kvm3"));
     assertThat(plan(Way.LIVE)).containsExactly("kvm3", "stays", "kvm2");
     assertThat(plan(Way.LIVE_OR_COLD)).containsExactly("kvm3", "kvm2 cold without CD", "kvm2");
+  }
+
+  @Test
+  void aGuestMovesColdOnlyIfItCanMigrateToNoHostThatIsAllowed() {
+    runs("a", 1);
+    runs("b", 1);
+    onlyCold.addAll(List.of("a>kvm2", "b>kvm2", "b>kvm3"));
+    assertThat(plan(Way.LIVE)).containsExactly("kvm3", "stays");
+    assertThat(plan(Way.LIVE_OR_COLD)).containsExactly("kvm3", "kvm2 cold");
+    target = Optional.of("kvm2");
+    assertThat(plan(Way.LIVE)).containsOnly("stays");
+    assertThat(plan(Way.LIVE_OR_COLD)).containsOnly("kvm2 cold");
+  }
+
+  @Test
+  void aGroupGoesOnlyWhereAllItsGuestsCanFollow() {
+    for (String name : List.of("a", "b")) {
+      runs(name, 1);
+      policies.put(
+          SampleRecords.uuid(name).toString(),
+          Policy.DEFAULT.withRules(it -> it.withTogether("shop")));
+    }
+    onlyCold.add("b>kvm2");
+    assertThat(plan(Way.LIVE)).containsOnly("kvm3");
+    onlyCold.add("b>kvm3");
+    assertThat(plan(Way.LIVE)).containsOnly("stays");
+    assertThat(plan(Way.LIVE_OR_COLD)).containsExactly("kvm2", "kvm2 cold");
+    doubting.addAll(List.of(2, 3));
+    assertThat(plan(Way.LIVE_OR_COLD)).containsOnly("stays");
   }
 
   @Test
