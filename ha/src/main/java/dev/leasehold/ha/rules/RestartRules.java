@@ -42,12 +42,12 @@ import static dev.leasehold.ha.rules.GuestState.WAITING_FOR_HOST;
 
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
-import dev.leasehold.ha.placement.Breach;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.FailoverPlan;
 import dev.leasehold.ha.placement.RuleBook;
 import dev.leasehold.ha.placement.Veto;
 import dev.leasehold.ha.record.CountedRestart;
+import dev.leasehold.ha.record.Policy;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
@@ -278,9 +278,13 @@ public final class RestartRules {
         || view.progress().attempts().failures() >= MAX_STARTS_AFTER_OUTAGE) {
       return unexamined().withAction(Action.FORGET_OUTAGE);
     }
-    return found.leases().inUse()
-        ? again(found, notDue(LEASES_IN_USE))
-        : inTurn(found, Action.START_AFTER_OUTAGE);
+    if (found.leases().inUse()) {
+      return again(found, notDue(LEASES_IN_USE));
+    }
+    // The examination of an outage reads no policy, and only the shared record knows the home.
+    return forRule(view.record().orElse(record), cluster().facts().policyOf(record))
+        .map(held -> again(found, held))
+        .orElseGet(() -> inTurn(found, Action.START_AFTER_OUTAGE));
   }
 
   /** Decides about a guest whose start by this host is under way. */
@@ -313,19 +317,10 @@ public final class RestartRules {
     return Veto.of(record, fenced, now).isEmpty()
         && !policies.isHaOff(record)
         && !policies.ofThisHost().drained()
-        && forbiddenHere(view, record, policies).isEmpty()
+        && RuleBook.forbids(record, policies.ofGuest(), view.host().settings().name(), facts).isEmpty()
         && view.host().obstacle().isEmpty()
         && record.guest().memory() <= Math.max(0, view.turn().room())
         && found.filter(it -> !it.leases().isStillHeld()).isEmpty();
-  }
-
-  private static Optional<Breach> forbiddenHere(
-      GuestView view, GuestRecord record, Examination.Policies policies) {
-    return RuleBook.forbids(
-        record,
-        policies.ofGuest(),
-        view.host().settings().name(),
-        view.cluster().orElseThrow().facts());
   }
 
   /** Whether a decision keeps a lost guest down for a reason that the other hosts have too. */
@@ -510,10 +505,9 @@ public final class RestartRules {
               "a guest with its UUID has a process here; if that is a suspended old copy, run on"
                   + " host %s: %s".formatted(here, OldCopy.command(record.guest().name()))));
     }
-    Optional<Breach> forbidden = forbiddenHere(view, record, found.policies());
+    Optional<Decision> forbidden = forRule(record, found.policies().ofGuest());
     if (forbidden.isPresent()) {
-      return Optional.of(
-          blocked(GuestReason.FORBIDDEN_HERE, here, forbidden.get().obstacle().message()));
+      return forbidden;
     }
     if (record.run().end() == End.HOST_SHUTDOWN
         && isSameHost()
@@ -537,6 +531,13 @@ public final class RestartRules {
     return Veto.of(record, loss, host.now())
         .map(veto -> vetoed(veto, paused))
         .or(this::forFirmware);
+  }
+
+  /** Holds back a guest that an "only" rule or a reservation forbids on this host. */
+  private Optional<Decision> forRule(GuestRecord guest, Policy policy) {
+    String here = host.settings().name();
+    return RuleBook.forbids(guest, policy, here, cluster().facts())
+        .map(it -> blocked(GuestReason.FORBIDDEN_HERE, here, it.obstacle().message()));
   }
 
   private Decision vetoed(Veto veto, Optional<Instant> pausedUntil) {

@@ -65,7 +65,7 @@ final class RequestedStart {
     ClusterSnapshot snapshot = work.freshSnapshot();
     Optional<GuestRecord> record = errand.ledger().read();
     if (record.isEmpty() && starts && errand.definition().isPresent()) {
-      return startWithoutRecord();
+      return startWithoutRecord(snapshot);
     }
     GuestRecord listed =
         record
@@ -100,9 +100,15 @@ final class RequestedStart {
    * Starts a guest whose disks only this host has, as {@code virsh start} would. If the guest needs
    * leases after all, it gets them and their checks as in any start.
    */
-  private StageResult startWithoutRecord() throws IOException {
+  private StageResult startWithoutRecord(ClusterSnapshot snapshot) throws IOException {
     if (ports.store().hasFile(errand.uuid())) {
       throw new IOException("the guest's record cannot be read");
+    }
+    Optional<Breach> breach =
+        breachHere(new Subject(errand.uuid(), name, ports.machine(), 0, Optional.empty()), snapshot);
+    if (breach.isPresent()) {
+      return Errand.answer(
+          Code.NOT_STARTED.of(name, errand.here(), breach.get().obstacle().message()));
     }
     work.commit("starting " + name);
     return switch (startByDefinition(List.of())) {
@@ -140,15 +146,19 @@ final class RequestedStart {
     if (!record.hasRun() && unfit.isPresent()) {
       return unfit.map(it -> it.message() + "; start it with virsh on the right host");
     }
-    boolean keepsGroups = starts && !errand.has(Request.Flag.IGNORE_RULES);
-    Optional<Breach> breach =
-        new RuleBook(snapshot.liveFacts())
-            .breach(Subject.of(record), errand.here(), ports.machine())
-            .filter(it -> it.isStrict() || keepsGroups);
+    Optional<Breach> breach = breachHere(Subject.of(record), snapshot);
     if (breach.isPresent()) {
       return Optional.of(breach.get().obstacle().message());
     }
     return starts ? obstacleOfHost(snapshot) : Optional.empty();
+  }
+
+  /** Returns the rule that forbids the request. A guest that is only fetched breaks no group. */
+  private Optional<Breach> breachHere(Subject guest, ClusterSnapshot snapshot) {
+    boolean keepsGroups = starts && !errand.has(Request.Flag.IGNORE_RULES);
+    return new RuleBook(snapshot.factsOfRequest())
+        .breach(guest, errand.here(), ports.machine())
+        .filter(it -> it.isStrict() || keepsGroups);
   }
 
   private Optional<String> obstacleOfHost(ClusterSnapshot snapshot) {

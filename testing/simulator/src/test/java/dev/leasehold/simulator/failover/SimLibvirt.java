@@ -855,6 +855,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
             .filter(it -> it.name().equals(name))
             .findFirst()
             .orElseThrow();
+    world.rules().isPlaced(definition.guest(), host);
     startForDaemon(definition, Vm.Start.RESTART, false);
     return List.of();
   }
