@@ -3,9 +3,12 @@ package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.ha.placement.Breach;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.Homes;
+import dev.leasehold.ha.placement.Placement;
 import dev.leasehold.ha.placement.RuleBook;
+import dev.leasehold.ha.placement.Terms;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.Request;
@@ -13,11 +16,11 @@ import dev.leasehold.ha.record.RequestOutcome;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.EnumSet;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
@@ -84,7 +87,12 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
     Set<UUID> uuids = chosen.stream().map(GuestRecord::uuid).collect(Collectors.toSet());
     List<GuestRecord> guests =
         facts.records().stream().filter(it -> it.isListed() && uuids.contains(it.uuid())).toList();
-    Set<UUID> harmless = harmlessAtHome(guests, facts);
+    // A daemon sees only one move, so the rules of groups are applied here, to all moves at once.
+    SequencedMap<GuestRecord, GuestStore.Offer> moves = movesHome(guests, facts);
+    Map<UUID, Breach> refused =
+        flags.contains(Request.Flag.IGNORE_RULES)
+            ? Map.of()
+            : new RuleBook(facts).refusedAmong(moves);
     Map<Requester.Asked, String> names = new LinkedHashMap<>();
     List<String> staying = new ArrayList<>();
     for (GuestRecord guest : guests) {
@@ -95,10 +103,13 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
         continue;
       }
       Optional<String> obstacle = homes.obstacleOf(guest, host.machine().id());
+      if (refused.containsKey(guest.uuid())) {
+        obstacle = Optional.of(refused.get(guest.uuid()).obstacle().message());
+      }
       try {
         if (obstacle.isEmpty()) {
           Set<Request.Flag> own = EnumSet.copyOf(options);
-          if (harmless.contains(guest.uuid())) {
+          if (moves.containsKey(guest)) {
             own.add(Request.Flag.IGNORE_RULES);
           }
           names.put(request(guest, home.orElseThrow(), facts, own), name);
@@ -126,16 +137,25 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
     return host.exitCode(staying.isEmpty());
   }
 
-  /** A group goes home guest by guest, so only its final places count for its rule. */
-  private Set<UUID> harmlessAtHome(List<GuestRecord> guests, FailoverFacts facts) {
+  /** Returns the running guests that their homes would take, with the offers of those hosts. */
+  private SequencedMap<GuestRecord, GuestStore.Offer> movesHome(
+      List<GuestRecord> guests, FailoverFacts facts) {
     Homes homes = new Homes(facts);
-    Map<GuestRecord, GuestStore.Offer> moves = new HashMap<>();
+    Placement placement = new Placement(facts);
+    boolean restarts = flags.contains(Request.Flag.RESTART);
+    boolean mayBeCold = restarts || flags.contains(Request.Flag.COLD);
+    Terms terms = new Terms(mayBeCold ? Terms.Way.COLD : Terms.Way.LIVE, true, !restarts);
+    SequencedMap<GuestRecord, GuestStore.Offer> moves = new LinkedHashMap<>();
     for (GuestRecord guest : guests) {
-      if (facts.runs(guest) && homes.obstacleOf(guest, host.machine().id()).isEmpty()) {
-        homes.of(guest).flatMap(facts::liveOfferOf).ifPresent(it -> moves.put(guest, it));
+      Optional<GuestStore.Offer> home = homes.of(guest).flatMap(facts::liveOfferOf);
+      if (home.isPresent() && facts.runs(guest) && guest.guest().hostBinding().isEmpty()) {
+        Placement.Choice choice = placement.choose(guest, terms, home.get()::equals);
+        if (choice.target().isPresent() || choice.isPending()) {
+          moves.put(guest, home.get());
+        }
       }
     }
-    return new RuleBook(facts).harmless(moves);
+    return moves;
   }
 
   private int reportAlreadyOn(String guest, String target) {

@@ -11,17 +11,17 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
  * Applies the site's {@link PlacementRules}. It knows on which host each guest of a group runs, or
- * is arriving, and a {@link Placement.Round} moves the guests in its own copy. Hosts are named by
- * their machine ids. Does no I/O. Not thread-safe.
+ * is arriving, and a {@link Placement.Round} moves the guests in its own copy. A {@code machine}
+ * is a host's id, and a {@code host} is its name, as the rules have it. Does no I/O. Not thread-safe.
  */
 public final class RuleBook {
   /** A guest of a group, with its host. */
@@ -71,6 +71,7 @@ public final class RuleBook {
     this.apart = new TreeMap<>(original.apart);
   }
 
+  /** Returns the rules of a guest, even of one without a record. */
   PlacementRules of(Subject guest) {
     PlacementRules known = rules.get(guest.uuid());
     return known != null ? known : facts.policyOf(guest.uuid().toString()).rules();
@@ -135,8 +136,8 @@ public final class RuleBook {
   }
 
   /**
-   * Returns the strict rule that forbids a guest to run on the named host. Unlike a whole book,
-   * this costs little.
+   * Returns the strict rule that forbids a guest to run on the named host. This does not read
+   * the rules of all guests, as the constructor does.
    *
    * @param policy the guest's policy, which may be newer than the facts
    */
@@ -156,7 +157,12 @@ public final class RuleBook {
     if (!isReserved) {
       return Optional.empty();
     }
-    Optional<String> home = guest.record().map(it -> Home.nameOf(it, facts.policyOf(it)));
+    // A guest without a record is at home on the host that has it.
+    Optional<String> home =
+        guest
+            .record()
+            .map(it -> Home.nameOf(it, facts.policyOf(it)))
+            .or(() -> facts.offerOf(guest.machine()).map(Offer::host));
     return home.filter(host::equalsIgnoreCase).isPresent()
         ? Optional.empty()
         : Optional.of(new Breach.Reserved(host));
@@ -183,21 +189,48 @@ public final class RuleBook {
   }
 
   /**
-   * Returns those guests that break no rule once all of them have moved. They may ignore the rules
-   * on their way, since they move one after the other.
+   * Judges several moves by where the guests end up. Guests move one after the other, so they may
+   * have to break a rule on their way.
    *
-   * @param moves the host to which each running guest is to go
+   * @param moves the host to which each running guest is to go. Of two moves that exclude each
+   *     other, the one that comes first is made
+   * @return for each guest that has to stay, the rule that its move would break
    */
-  public Set<UUID> harmless(Map<GuestRecord, Offer> moves) {
+  public Map<UUID, Breach> refusedAmong(SequencedMap<GuestRecord, Offer> moves) {
     RuleBook after = new RuleBook(this);
     moves.forEach((guest, host) -> after.put(Subject.of(guest), host.machine()));
-    return moves.entrySet().stream()
-        .filter(
-            it ->
-                after
-                    .breach(Subject.of(it.getKey()), it.getValue().host(), it.getValue().machine())
-                    .isEmpty())
-        .map(it -> it.getKey().uuid())
-        .collect(Collectors.toSet());
+    Map<UUID, Breach> refused = new HashMap<>();
+    // A guest that stays may be in the way of another one, so this repeats until none is added.
+    for (int known = -1; known < refused.size(); ) {
+      known = refused.size();
+      for (Map.Entry<GuestRecord, Offer> move : moves.reversed().entrySet()) {
+        Subject guest = Subject.of(move.getKey());
+        Optional<Breach> breach = breachAfter(guest, move.getValue(), after);
+        if (breach.isPresent() && refused.putIfAbsent(guest.uuid(), breach.get()) == null) {
+          after.put(guest, guest.machine());
+        }
+      }
+    }
+    return refused;
+  }
+
+  /** Moves break the rule to stay together if they spread a group over more hosts than before. */
+  private Optional<Breach> breachAfter(Subject guest, Offer host, RuleBook after) {
+    Optional<Breach> breach = after.breach(guest, host.host(), host.machine());
+    if (breach.isPresent() && !(breach.get() instanceof Breach.Together)) {
+      return breach;
+    }
+    String group = of(guest).together();
+    if (after.countHostsOf(group) <= countHostsOf(group)) {
+      return Optional.empty();
+    }
+    return after.companionsOf(guest).stream()
+        .filter(it -> !it.machine().equals(host.machine()))
+        .findFirst()
+        .map(it -> new Breach.Together(group, it.guest().name()));
+  }
+
+  private long countHostsOf(String group) {
+    return together.getOrDefault(group, List.of()).stream().map(Mate::machine).distinct().count();
   }
 }
