@@ -67,8 +67,8 @@ import picocli.CommandLine.Parameters;
               Exempts the guest test1.
           leasehold ha db1 --apart db
               Keeps db1 off the hosts that run another guest of the group db.
-        leasehold ha erp --only kvm1,kvm2
-            Lets erp run on no other host, even if it then stays down.
+          leasehold ha erp --only kvm1,kvm2
+              Lets erp run on no other host, even if it then stays down.
         """)
 public final class HaCommand extends Subcommand implements Audited {
   @Mixin RuleOptions rules = new RuleOptions();
@@ -144,7 +144,7 @@ public final class HaCommand extends Subcommand implements Audited {
     UUID uuid = find(subject.orElseThrow(), store);
     String guest = uuid.toString();
     if (choice.orElse(false) || rules.restrict()) {
-      requireNotLocal(subject.orElseThrow(), config, switches ? "HA" : "rules");
+      requireNotLocal(subject.orElseThrow(), config, choice.orElse(false) ? "HA" : "rules");
     }
     if (rules.areOfGuest()) {
       rules.applyToGuest(uuid, subject.orElseThrow(), store, factsOf(store, config), terminal);

@@ -8,7 +8,6 @@ import dev.leasehold.ha.placement.RuleBook.Mate;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.PlacementRules;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -60,6 +59,7 @@ public final class BrokenRules {
     return List.copyOf(broken.problems.values());
   }
 
+  /** Notes a guest that runs on a host which "only" or a reservation forbids. */
   private void checkHost(GuestRecord guest) {
     Optional<Breach> breach = placement.rules().forbids(Subject.of(guest), guest.run().host());
     if (breach.isPresent() && guest.wish().isEmpty()) {
@@ -68,24 +68,34 @@ public final class BrokenRules {
     }
   }
 
+  /** Notes one guest of each host that has several guests of a group that is to stay apart. */
   private void checkApart(String group, List<Mate> mates) {
-    for (List<GuestRecord> together : byHost(mates)) {
-      if (together.size() == 1) {
-        continue;
+    for (List<GuestRecord> rivals : byHost(mates)) {
+      if (rivals.size() > 1) {
+        noteOneOf(rivals, group);
       }
-      List<Problem> unmended = new ArrayList<>();
-      Optional<Problem> mended = Optional.empty();
-      for (int i = 0; i < together.size() && mended.isEmpty(); i++) {
-        GuestRecord guest = together.get(i);
-        Breach breach = new Breach.Apart(group, together.get(i == 0 ? 1 : 0).guest().name());
-        unmended.add(problemOf(guest, breach.obstacle().cause()));
-        mended = mended(unmended.getLast(), guest, MENDS, _ -> true);
-      }
-      GuestRecord mover = together.get(mended.isPresent() ? unmended.size() - 1 : 0);
-      problems.putIfAbsent(mover.uuid(), mended.orElse(unmended.getFirst().noticeIf(true)));
     }
   }
 
+  /** Notes the first guest that another host would take, or else a notice for the first guest. */
+  private void noteOneOf(List<GuestRecord> rivals, String group) {
+    for (GuestRecord guest : rivals) {
+      Optional<Problem> mended = mended(beside(rivals, guest, group), guest, MENDS, _ -> true);
+      if (mended.isPresent()) {
+        problems.put(guest.uuid(), mended.get());
+        return;
+      }
+    }
+    GuestRecord first = rivals.getFirst();
+    problems.put(first.uuid(), beside(rivals, first, group).noticeIf(true));
+  }
+
+  private static Problem beside(List<GuestRecord> rivals, GuestRecord guest, String group) {
+    GuestRecord rival = rivals.get(guest.equals(rivals.getFirst()) ? 1 : 0);
+    return problemOf(guest, new Breach.Apart(group, rival.guest().name()).obstacle().cause());
+  }
+
+  /** Notes the guests of a split group that have to move, so that the group meets on one host. */
   private void checkTogether(String group, List<Mate> mates) {
     List<List<GuestRecord>> parts = byHost(mates);
     if (parts.size() < 2) {
@@ -98,10 +108,10 @@ public final class BrokenRules {
             .findFirst()
             .or(() -> meetingElsewhere(parts, group))
             .orElseGet(() -> joining(parts.getFirst(), parts, group));
-    best.forEach(problems::putIfAbsent);
+    problems.putAll(best);
   }
 
-  /** Returns the problems of all guests of a group, if one host could take them all. */
+  /** Returns a move for each guest of a group, if a host that has none of them takes them all. */
   private Optional<Map<UUID, Problem>> meetingElsewhere(
       List<List<GuestRecord>> parts, String group) {
     List<GuestRecord> all = parts.stream().flatMap(List::stream).toList();
@@ -151,11 +161,12 @@ public final class BrokenRules {
 
   /**
    * Divides a group by its hosts, the largest part first, and in each part those guests first that
-   * are away from home. Returns nothing while a guest of the group is on its way.
+   * are away from home. Returns nothing while a guest of the group is on its way, or is to move for
+   * a graver rule, because the remedies for two rules might undo each other.
    */
   private List<List<GuestRecord>> byHost(List<Mate> mates) {
     List<GuestRecord> guests = mates.stream().map(it -> it.guest().record().orElseThrow()).toList();
-    if (guests.stream().anyMatch(it -> !facts.runs(it) || it.wish().isPresent())) {
+    if (guests.stream().anyMatch(it -> !facts.runs(it) || it.wish().isPresent() || isToMove(it))) {
       return List.of();
     }
     Homes homes = new Homes(facts);
@@ -170,6 +181,11 @@ public final class BrokenRules {
             Comparator.comparingInt((List<GuestRecord> it) -> -it.size())
                 .thenComparing(it -> homes.isAway(it.getLast())))
         .toList();
+  }
+
+  private boolean isToMove(GuestRecord guest) {
+    Problem known = problems.get(guest.uuid());
+    return known != null && known.needsAttention();
   }
 
   private static Problem problemOf(GuestRecord guest, String cause) {

@@ -15,17 +15,20 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * Rules that no placement can keep, even if all hosts are up and have room.
+ * Rules that no placement can keep, even if all hosts are up and have room. Groups are
+ * checked one by one, so a contradiction that runs through several groups that stay apart is missed.
  *
  * @param group the group whose rule cannot be kept
  * @param guests the names of the guests that are involved, sorted
+ * @param extent how many guests cannot keep the rule, which tells whether a change makes it worse
  */
-public record Contradiction(Kind kind, String group, List<String> guests) {
+public record Contradiction(Kind kind, String group, List<String> guests, int extent) {
   /** The ways in which rules contradict each other. */
   public enum Kind {
     /** Two guests of a group that stays together are also to stay apart. */
@@ -69,7 +72,7 @@ public record Contradiction(Kind kind, String group, List<String> guests) {
                         known ->
                             known.kind == it.kind
                                 && known.group.equals(it.group)
-                                && known.guests.size() >= it.guests.size()))
+                                && known.extent >= it.extent))
         .findFirst();
   }
 
@@ -82,7 +85,9 @@ public record Contradiction(Kind kind, String group, List<String> guests) {
         .forEach(it -> known.put(it.uuid(), Subject.of(it)));
     List<Subject> guests =
         known.values().stream().sorted(Comparator.comparing(Subject::name)).toList();
-    List<String> hosts = facts.offers().stream().map(Offer::host).distinct().toList();
+    // A host that was reinstalled has two offers, which may spell its name differently.
+    Set<String> hosts = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+    facts.offers().stream().map(Offer::host).forEach(hosts::add);
     Map<Subject, List<String>> allowed = new IdentityHashMap<>();
     for (Subject guest : guests) {
       allowed.put(guest, hosts.stream().filter(it -> book.forbids(guest, it).isEmpty()).toList());
@@ -93,11 +98,11 @@ public record Contradiction(Kind kind, String group, List<String> guests) {
             (group, mates) -> {
               groups(mates, it -> book.of(it).apart())
                   .values()
-                  .forEach(both -> found.add(of(Kind.TOGETHER_AND_APART, group, both)));
+                  .forEach(both -> found.add(of(Kind.TOGETHER_AND_APART, group, both, both.size())));
               List<String> common = new ArrayList<>(hosts);
               mates.forEach(it -> common.retainAll(allowed.getOrDefault(it, List.of())));
               if (common.isEmpty()) {
-                found.add(of(Kind.NO_COMMON_HOST, group, mates));
+                found.add(of(Kind.NO_COMMON_HOST, group, mates, mates.size()));
               }
               mates.forEach(it -> allowed.put(it, common));
             });
@@ -114,7 +119,7 @@ public record Contradiction(Kind kind, String group, List<String> guests) {
                 }
               }
               if (!crowd.isEmpty()) {
-                found.add(of(Kind.TOO_FEW_HOSTS, group, crowd));
+                found.add(of(Kind.TOO_FEW_HOSTS, group, crowd, mates.size() - seats.size()));
               }
             });
     return found;
@@ -122,6 +127,9 @@ public record Contradiction(Kind kind, String group, List<String> guests) {
 
   /**
    * Finds a host of its own for a guest, and moves others if needed (Kuhn's bipartite matching).
+   *
+   * @param seats the guest that has each host so far
+   * @param tried collects the hosts that this search has visited
    */
   private static boolean seat(
       Subject guest,
@@ -150,7 +158,7 @@ public record Contradiction(Kind kind, String group, List<String> guests) {
     return groups;
   }
 
-  private static Contradiction of(Kind kind, String group, Collection<Subject> guests) {
-    return new Contradiction(kind, group, guests.stream().map(Subject::name).sorted().toList());
+  private static Contradiction of(Kind kind, String group, Collection<Subject> guests, int extent) {
+    return new Contradiction(kind, group, guests.stream().map(Subject::name).sorted().toList(), extent);
   }
 }
