@@ -36,7 +36,9 @@ import picocli.CommandLine;
 /** The rules of {@code leasehold ha}, for two guests on kvm1, beside the host kvm2.lan. */
 class RuleOptionsTest {
   private static final List<GuestRecord> GUESTS =
-      Stream.of("app", "db").map(it -> SampleGuests.running(it, new GuestRecord.RecordedLease("/" + it, "/" + it, 5))).toList();
+      Stream.of("app", "db")
+          .map(it -> SampleGuests.running(it, new GuestRecord.RecordedLease("/" + it, "/" + it, 5)))
+          .toList();
 
   @TempDir Path home;
   private final List<GuestStore.Offer> offers =

@@ -21,8 +21,8 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * Rules that no placement can keep, even if all hosts are up and have room. Groups are
- * checked one by one, so a contradiction that runs through several groups that stay apart is missed.
+ * Rules that no placement can keep, even if all hosts are up and have room. Groups are checked one
+ * by one, so a contradiction that runs through several groups that stay apart is missed.
  *
  * @param group the group whose rule cannot be kept
  * @param guests the names of the guests that are involved, sorted
@@ -98,7 +98,8 @@ public record Contradiction(Kind kind, String group, List<String> guests, int ex
             (group, mates) -> {
               groups(mates, it -> book.of(it).apart())
                   .values()
-                  .forEach(both -> found.add(of(Kind.TOGETHER_AND_APART, group, both, both.size())));
+                  .forEach(
+                      both -> found.add(of(Kind.TOGETHER_AND_APART, group, both, both.size())));
               List<String> common = new ArrayList<>(hosts);
               mates.forEach(it -> common.retainAll(allowed.getOrDefault(it, List.of())));
               if (common.isEmpty()) {
@@ -159,6 +160,7 @@ public record Contradiction(Kind kind, String group, List<String> guests, int ex
   }
 
   private static Contradiction of(Kind kind, String group, Collection<Subject> guests, int extent) {
-    return new Contradiction(kind, group, guests.stream().map(Subject::name).sorted().toList(), extent);
+    return new Contradiction(
+        kind, group, guests.stream().map(Subject::name).sorted().toList(), extent);
   }
 }

@@ -33,7 +33,8 @@ public sealed interface Fit {
    * @param breach the rule that the guest breaks there, which is never a strict one
    * @param rivals how many guests the host has from which the guest is to stay apart
    * @param isFlapping whether the host has died more than once within an hour
-   * @param crowdsOut whether the guest takes the memory of guests that are to follow their group
+   * @param crowdsOut whether the guest takes the memory of guests that are to follow their group,
+   *     or that may go to no other host
    * @param ejects whether the host would start the guest without one of its CDs
    */
   record Fits(

@@ -233,10 +233,12 @@ public final class MovePlan {
   }
 
   /** A user who names the target of a live migration only gets a warning if it has no room. */
-  private Choice choose(Subject guest, Mobility mobility, boolean isLive, Predicate<Offer> isPreferred) {
+  private Choice choose(
+      Subject guest, Mobility mobility, boolean isLive, Predicate<Offer> isPreferred) {
     // A guest that needs a cold move and cannot make one stays anyway. Its message is to name that
     // cause, and not its group.
-    boolean ignoresRules = request.ignoresRules() || (!isLive && !mayMoveCold(mobility, request.way()));
+    boolean ignoresRules =
+        request.ignoresRules() || (!isLive && !mayMoveCold(mobility, request.way()));
     Terms terms =
         new Terms(
             isLive ? Terms.Way.LIVE : Terms.Way.COLD,

@@ -121,8 +121,8 @@ public final class Placement {
   }
 
   /**
-   * Places the guests of a host that has died. This does not ask whether a guest may leave:
-   * {@link FailoverForecast} knows what binds a guest to its host.
+   * Places the guests of a host that has died. This does not ask whether a guest may leave: {@link
+   * FailoverForecast} knows what binds a guest to its host.
    *
    * @return a choice for each guest, in the order of a failover
    */
@@ -187,6 +187,9 @@ public final class Placement {
      */
     private long free;
 
+    /** The MiB of the guests that may go to no other host, and whose turn has yet to come. */
+    private long awaited;
+
     /**
      * A host publishes its room only some time after a start, but the records show it at once.
      *
@@ -219,6 +222,9 @@ public final class Placement {
     /** For each machine, the MiB of the followers whose group is there. */
     private final Map<String, Long> expected = new HashMap<>();
 
+    /** The leaving guests that "only" allows on a single host, with that host, until their turn. */
+    private final Map<UUID, Target> confined = new HashMap<>();
+
     private final BiPredicate<GuestRecord, Offer> canMove;
 
     private Round(
@@ -235,6 +241,8 @@ public final class Placement {
         String group = book.of(guest).together();
         if (!group.isEmpty()) {
           followers.computeIfAbsent(group, _ -> new ArrayList<>()).add(guest);
+        } else if (!book.of(guest).only().isEmpty()) {
+          noteIfConfined(guest);
         }
       }
       for (GuestRecord guest : early) {
@@ -242,6 +250,20 @@ public final class Placement {
         facts.machineOf(guest).map(hosts::get).ifPresent(it -> it.free += guest.guest().memory());
       }
       expectFollowers();
+    }
+
+    private void noteIfConfined(Subject guest) {
+      List<Target> allowed = hosts.values().stream().filter(it -> isAllowed(it, guest)).toList();
+      if (allowed.size() == 1) {
+        confined.put(guest.uuid(), allowed.getFirst());
+        allowed.getFirst().awaited += guest.memory();
+      }
+    }
+
+    /** Whether a host is not the one that a guest leaves, and no strict rule forbids it. */
+    private boolean isAllowed(Target host, Subject guest) {
+      return !host.offer.machine().equals(guest.machine())
+          && book.forbids(guest, host.offer.host()).isEmpty();
     }
 
     /** The guests of a group that do not fail over end with their host, and hold nobody there. */
@@ -291,7 +313,7 @@ public final class Placement {
       if (notLive.isPresent()) {
         return new Fit.OnlyCold(notLive.get());
       }
-      long others = expected.getOrDefault(offer.machine(), 0L);
+      long others = expected.getOrDefault(offer.machine(), 0L) + host.awaited;
       return new Fit.Fits(
           guest.record().flatMap(found::doubt),
           guest.record().flatMap(found::deadLink),
@@ -366,8 +388,7 @@ public final class Placement {
 
     /** Whether a host takes a leaving guest, whatever its groups are, and has so many MiB free. */
     private boolean takes(Target host, Subject guest, Terms terms, long memory) {
-      return !host.offer.machine().equals(guest.machine())
-          && book.forbids(guest, host.offer.host()).isEmpty()
+      return isAllowed(host, guest)
           && refusal(guest, host, terms, memory).isEmpty()
           && canMove.test(guest.record().orElseThrow(), host.offer);
     }
@@ -458,6 +479,10 @@ public final class Placement {
     }
 
     private void endTurn(Subject guest) {
+      Target onlyHost = confined.remove(guest.uuid());
+      if (onlyHost != null) {
+        onlyHost.awaited -= guest.memory();
+      }
       List<Subject> group = followers.get(book.of(guest).together());
       if (group != null) {
         group.removeIf(it -> it.uuid().equals(guest.uuid()));

@@ -20,8 +20,8 @@ import java.util.stream.Stream;
 
 /**
  * Applies the site's {@link PlacementRules}. It knows on which host each guest of a group runs, or
- * is arriving, and a {@link Placement.Round} moves the guests in its own copy. A {@code machine}
- * is a host's id, and a {@code host} is its name, as the rules have it. Does no I/O. Not thread-safe.
+ * is arriving, and a {@link Placement.Round} moves the guests in its own copy. A {@code machine} is
+ * a host's id, and a {@code host} is its name, as the rules have it. Does no I/O. Not thread-safe.
  */
 public final class RuleBook {
   /** A guest of a group, with its host. */
@@ -136,8 +136,8 @@ public final class RuleBook {
   }
 
   /**
-   * Returns the strict rule that forbids a guest to run on the named host. This does not read
-   * the rules of all guests, as the constructor does.
+   * Returns the strict rule that forbids a guest to run on the named host. This does not read the
+   * rules of all guests, as the constructor does.
    *
    * @param policy the guest's policy, which may be newer than the facts
    */

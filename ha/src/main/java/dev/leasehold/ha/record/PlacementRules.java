@@ -26,7 +26,8 @@ public record PlacementRules(List<String> only, String together, String apart, b
   public static final PlacementRules NONE = new PlacementRules(List.of(), "", "", false);
 
   private static final String HOST_PREFIX = "named-";
-  private static final Pattern HOST_SUBJECT = Pattern.compile(HOST_PREFIX + "([a-z0-9-]|_[0-9A-F]{2})+");
+  private static final Pattern HOST_SUBJECT =
+      Pattern.compile(HOST_PREFIX + "([a-z0-9-]|_[0-9A-F]{2})+");
 
   /** Sorts and copies the hosts. */
   public PlacementRules {

@@ -47,11 +47,11 @@ import dev.leasehold.ha.placement.FailoverPlan;
 import dev.leasehold.ha.placement.RuleBook;
 import dev.leasehold.ha.placement.Veto;
 import dev.leasehold.ha.record.CountedRestart;
-import dev.leasehold.ha.record.Policy;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.ha.record.GuestRecord.Run;
+import dev.leasehold.ha.record.Policy;
 import dev.leasehold.libvirt.leases.OldCopy;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Duration;
@@ -317,7 +317,8 @@ public final class RestartRules {
     return Veto.of(record, fenced, now).isEmpty()
         && !policies.isHaOff(record)
         && !policies.ofThisHost().drained()
-        && RuleBook.forbids(record, policies.ofGuest(), view.host().settings().name(), facts).isEmpty()
+        && RuleBook.forbids(record, policies.ofGuest(), view.host().settings().name(), facts)
+            .isEmpty()
         && view.host().obstacle().isEmpty()
         && record.guest().memory() <= Math.max(0, view.turn().room())
         && found.filter(it -> !it.leases().isStillHeld()).isEmpty();

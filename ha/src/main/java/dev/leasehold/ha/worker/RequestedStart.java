@@ -105,7 +105,8 @@ final class RequestedStart {
       throw new IOException("the guest's record cannot be read");
     }
     Optional<Breach> breach =
-        breachHere(new Subject(errand.uuid(), name, ports.machine(), 0, Optional.empty()), snapshot);
+        breachHere(
+            new Subject(errand.uuid(), name, ports.machine(), 0, Optional.empty()), snapshot);
     if (breach.isPresent()) {
       return Errand.answer(
           Code.NOT_STARTED.of(name, errand.here(), breach.get().obstacle().message()));

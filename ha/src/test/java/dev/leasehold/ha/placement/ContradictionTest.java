@@ -23,7 +23,12 @@ class ContradictionTest {
       FailoverFacts facts = site.facts();
       FailoverFacts withoutRules =
           new FailoverFacts(
-              facts.records(), facts.offers(), Map.of(), facts.isAlive(), facts.rank(), facts.now());
+              facts.records(),
+              facts.offers(),
+              Map.of(),
+              facts.isAlive(),
+              facts.rank(),
+              facts.now());
       if (Contradiction.broughtBy(withoutRules, facts, Optional.empty()).isPresent()) {
         assertThat(site.hasSolution()).as("seed %d", seed).isFalse();
         refused++;

@@ -69,7 +69,8 @@ class RuleBookTest {
       moves.entrySet().removeIf(it -> it.getKey().run().host().equals(it.getValue().host()));
       Map<UUID, Breach> refused = new RuleBook(sample.facts()).refusedAmong(moves);
 
-      moves.forEach((guest, host) -> sample.move(guest.guest().name(), (int) host.member().hostId()));
+      moves.forEach(
+          (guest, host) -> sample.move(guest.guest().name(), (int) host.member().hostId()));
       assertThat(refused.isEmpty()).as("seed %d", seed).isEqualTo(sample.keepsRules());
       moves.keySet().stream()
           .filter(it -> refused.containsKey(it.uuid()))

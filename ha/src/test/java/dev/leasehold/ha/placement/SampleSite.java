@@ -112,7 +112,8 @@ final class SampleSite {
   /** Whether the guests keep all rules where they are now. */
   boolean keepsRules() {
     FailoverFacts facts = facts();
-    int[] places = facts.records().stream().mapToInt(it -> (int) it.run().member().hostId()).toArray();
+    int[] places =
+        facts.records().stream().mapToInt(it -> (int) it.run().member().hostId()).toArray();
     return IntStream.range(0, places.length).allMatch(it -> keepsRules(facts, places, it));
   }
 

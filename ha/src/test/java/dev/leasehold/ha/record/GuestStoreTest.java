@@ -470,7 +470,8 @@ class GuestStoreTest {
     store.change("web", it -> it.withRules(_ -> ofGuest));
     List<String> names = List.of("kvm1", "kvm1.example.com", "kvm_2e", "küche+1 %");
     for (String name : names) {
-      store.change(PlacementRules.subjectOf(name), it -> it.withRules(own -> own.withReserved(true)));
+      store.change(
+          PlacementRules.subjectOf(name), it -> it.withRules(own -> own.withReserved(true)));
     }
 
     Map<String, Policy> read = host("kvm2", key, CLUSTER).policies();
