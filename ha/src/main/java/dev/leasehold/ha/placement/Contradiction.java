@@ -8,7 +8,6 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.IdentityHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -88,7 +87,7 @@ public record Contradiction(Kind kind, String group, List<String> guests, int ex
     // A host that was reinstalled has two offers, which may spell its name differently.
     Set<String> hosts = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
     facts.offers().stream().map(Offer::host).forEach(hosts::add);
-    Map<Subject, List<String>> allowed = new IdentityHashMap<>();
+    Map<Subject, List<String>> allowed = new HashMap<>();
     for (Subject guest : guests) {
       allowed.put(guest, hosts.stream().filter(it -> book.forbids(guest, it).isEmpty()).toList());
     }
