@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.ha.record.PlacementRules;
 import dev.leasehold.lease.Member;
 import java.math.BigInteger;
 import java.time.Duration;
@@ -164,6 +165,7 @@ public record Report(
    * @param localDisk the path of a disk of the guest, if its disks are local and need no lease
    * @param memoryMib the memory that its definition declares, if that is known
    * @param runningSince since when the guest runs on its host; empty unless it is known to run
+   * @param rules the site's rules on where the guest may run; empty if it has none
    */
   public record Guest(
       String name,
@@ -177,8 +179,9 @@ public record Report(
       Optional<String> home,
       Optional<String> localDisk,
       Optional<Long> memoryMib,
-      Optional<Instant> runningSince) {
-    /** Creates a guest on shared storage whose home, memory and start are not known. */
+      Optional<Instant> runningSince,
+      Optional<PlacementRules> rules) {
+    /** Creates a guest on shared storage whose home, memory, start and rules are not known. */
     public Guest(
         String name,
         Optional<UUID> uuid,
@@ -197,6 +200,7 @@ public record Report(
           ha,
           failoverAt,
           cause,
+          Optional.empty(),
           Optional.empty(),
           Optional.empty(),
           Optional.empty(),
@@ -291,7 +295,8 @@ public record Report(
           home,
           localDisk,
           memoryMib,
-          runningSince);
+          runningSince,
+          rules);
     }
   }
 

@@ -17,7 +17,7 @@ public final class GuestTable {
 
   /** Returns the table of these guests; empty if there are none. */
   public static Optional<String> of(List<Guest> guests, Instant now) {
-    return rows(guests, now).map(table -> table + away(guests));
+    return rows(guests, now).map(table -> table + rules(guests) + away(guests));
   }
 
   private static Optional<String> rows(List<Guest> guests, Instant now) {
@@ -32,6 +32,18 @@ public final class GuestTable {
           guest.cause());
     }
     return table.text();
+  }
+
+  /** Returns a line for each guest that has placement rules. */
+  private static String rules(List<Guest> guests) {
+    StringBuilder text = new StringBuilder();
+    for (Guest guest : guests) {
+      guest
+          .rules()
+          .map(it -> "rules of " + guest.name() + ": " + String.join("; ", it.phrases()))
+          .ifPresent(line -> text.append(Printable.line(line)).append('\n'));
+    }
+    return text.toString();
   }
 
   /** Names the guests that are away from each home; an empty string if all are at home. */

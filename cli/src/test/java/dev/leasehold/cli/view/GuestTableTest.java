@@ -3,7 +3,10 @@ package dev.leasehold.cli.view;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.ha.record.PlacementRules;
 import dev.leasehold.report.Report.Guest;
+import dev.leasehold.report.json.Json;
+import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -16,6 +19,10 @@ class GuestTableTest {
   }
 
   private static Guest withHome(String name, String home) {
+    return placed(name, home, Optional.empty());
+  }
+
+  private static Guest placed(String name, String home, Optional<PlacementRules> rules) {
     return new Guest(
         name,
         Optional.empty(),
@@ -28,7 +35,17 @@ class GuestTableTest {
         Optional.of(home),
         Optional.empty(),
         Optional.empty(),
-        Optional.empty());
+        Optional.empty(),
+        rules);
+  }
+
+  @Test
+  void theRulesThatTheDaemonSendsFollowTheTable() throws IOException {
+    PlacementRules rules = new PlacementRules(List.of("kvm1", "kvm2"), "shop", "dns", false);
+    Guest sent = Json.parse(Json.line(placed("a", "kvm1", Optional.of(rules))), Guest.class);
+    assertThat(GuestTable.of(List.of(sent, withHome("b", "kvm1")), Instant.EPOCH).orElseThrow())
+        .endsWith(
+            " on\nrules of a: only on kvm1, kvm2; together in group shop; apart in group dns\n");
   }
 
   @Test

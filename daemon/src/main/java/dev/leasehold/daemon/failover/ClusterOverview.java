@@ -24,6 +24,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.PlacementRules;
 import dev.leasehold.ha.record.PublishedGuests;
 import dev.leasehold.ha.record.PublishedGuests.Listed;
 import dev.leasehold.ha.rules.ClusterSnapshot;
@@ -415,7 +416,11 @@ public final class ClusterOverview {
                     Optional.empty(),
                     Optional.of(record.guest().memory()).filter(it -> it > 0),
                     Optional.of(record.run().since().truncatedTo(ChronoUnit.SECONDS))
-                        .filter(_ -> seemsToRun)));
+                        .filter(_ -> seemsToRun),
+                    scheduler
+                        .decidedBy()
+                        .map(it -> it.facts().policyOf(record).rules())
+                        .filter(it -> !it.equals(PlacementRules.NONE))));
   }
 
   /**

@@ -222,7 +222,8 @@ final class UnrecordedGuests {
         Optional.empty(),
         guest.localDisk(),
         Optional.of(guest.memoryMib()).filter(it -> it > 0),
-        Optional.of(guest.since()).filter(_ -> runs));
+        Optional.of(guest.since()).filter(_ -> runs),
+        Optional.empty());
   }
 
   private static Guest.State stateOf(Listed guest, HostList host) {

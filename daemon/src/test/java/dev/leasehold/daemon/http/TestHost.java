@@ -143,7 +143,7 @@ final class TestHost implements AutoCloseable {
         GuestSource.class,
         Map.of(
             "hostLoads",
-            List.of(new HostLoad("kvm2", false, false, true, 9, 1, Optional.empty())),
+            List.of(new HostLoad("kvm2", false, false, false, true, 9, 1, Optional.empty())),
             "guestsReadAt",
             Optional.of(context.clock().bootNanos() - Duration.ofSeconds(1000).toNanos())));
   }

@@ -3,6 +3,7 @@ package dev.leasehold.ha.placement;
 
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.PlacementRules;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -16,6 +17,7 @@ import java.util.TreeMap;
  * A host with its memory, now and after a failover. All values come from sealed records, so the
  * status page may use the name in a link or a command.
  *
+ * @param reserved see {@link PlacementRules#isReserved}
  * @param awaitsFencing whether a guest waits for the confirmation that this host is off
  * @param memoryMib the memory for all guests of the host
  * @param usedMib how much of that memory its guests have
@@ -25,6 +27,7 @@ public record HostLoad(
     String name,
     boolean alive,
     boolean drained,
+    boolean reserved,
     boolean awaitsFencing,
     long memoryMib,
     long usedMib,
@@ -69,6 +72,7 @@ public record HostLoad(
               offer.host(),
               facts.isAlive().test(offer.member()),
               facts.policyOf(offer.machine()).drained(),
+              facts.policyOf(PlacementRules.subjectOf(offer.host())).rules().isReserved(),
               unfenced.contains(offer.machine()),
               offer.room().total(),
               used,

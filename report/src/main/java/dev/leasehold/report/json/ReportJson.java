@@ -14,6 +14,7 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.ha.record.PlacementRules;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
@@ -65,6 +66,15 @@ public final class ReportJson {
         TimingForm.class,
         it -> new TimingForm(it.ioTimeout(), it.watchdogFire()),
         it -> new Timing(it.ioTimeout(), it.fireTimeout()));
+    forms.mapAs(
+        PlacementRules.class,
+        GuestRulesForm.class,
+        it -> new GuestRulesForm(it.only(), it.together(), it.apart()),
+        it ->
+            PlacementRules.NONE
+                .withOnly(it.only())
+                .withTogether(it.together())
+                .withApart(it.apart()));
 
     forms.setMixInAnnotation(Report.class, ReportMembers.class);
     forms.setMixInAnnotation(Report.Outage.class, OutageNames.class);
@@ -94,6 +104,8 @@ public final class ReportJson {
   record StoreForm(String path, String lockspace, boolean primary) {}
 
   record TimingForm(int ioTimeout, int fireTimeout) {}
+
+  record GuestRulesForm(List<String> only, String together, String apart) {}
 
   interface OutageNames {
     @JsonProperty("leasehold_format")
