@@ -36,6 +36,7 @@ class DryRun {
   stop() {
     const process = this.#process;
     this.#process = undefined;
+    draw(this.element);
     process?.close("cancelled");
   }
 }
@@ -63,7 +64,10 @@ export function openDialog({ title, label, body, command, progress, hasDryRun, i
 
   function review() {
     const line = printable(argv(command()).map(quoted).join(" "));
-    if (!hasDryRun) {
+    draw(failure);
+    if (!hasDryRun || !isReady()) {
+      dryRun.stop();
+      confirm.textContent = label;
       confirm.disabled = !isReady();
     } else if (line !== commandLine.textContent) {
       confirm.disabled = true;

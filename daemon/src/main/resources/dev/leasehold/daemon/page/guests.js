@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Shows the table of guests, with its filters.
 
-import { migrate, sendAllHome, sendHome, start, startLocal, stop, switchHa } from "./actions.js";
+import { editRules, migrate, sendAllHome, sendHome, start, startLocal, stop, switchHa } from "./actions.js";
 import { byId, draw, el } from "./dom.js";
 import { RUNS, hasProcess, needsAttention, openHosts } from "./rows.js";
 import { cockpit, isAdmin } from "./session.js";
@@ -63,6 +63,17 @@ const haSetting = guest => [
     : guest.ha === "on" && guest.state === "failed" ? "not restarted" : guest.ha,
 ];
 
+function rulesOf(guest, { hosts, guests }) {
+  const { only = [], together, apart } = guest.rules ?? {};
+  const chip = (label, ...names) => names[0] && el("span", { class: "chip" },
+    el("span", { class: "soft" }, label), names.map((it, index) => [index ? ", " : " ", name(it)]));
+  const edit = () => editRules(guest, hosts.flatMap(host => host.sealed ?? []), guests);
+  return el("div", { class: "chips" },
+    chip("only on", ...only), chip("together", together), chip("apart", apart),
+    isAdmin() && button("rules", guest.rules ? "Edit" : "Add rule", edit,
+      { class: "link", "aria-label": `${guest.rules ? "Edit rules of" : "Add rule for"} ${guest.name}` }));
+}
+
 /** @param open the sealed records of the hosts that take guests */
 function actions(row, open) {
   const { sealed: guest, state, isAway } = row;
@@ -81,15 +92,18 @@ function actions(row, open) {
     STOPPABLE.includes(state) && action("stop", "Stop", () => stop(guest)));
 }
 
-function table(rows, status, open) {
+function table(rows, view, open) {
+  const { status } = view;
   const hasHa = status.report.guests.some(guest => guest.uuid);
-  const titles = ["Guest", "State", "Host", hasHa && "HA", "Memory"].filter(Boolean);
+  const hasRules = hasHa && (isAdmin() || view.guests.some(guest => guest.rules));
+  const titles = ["Guest", "State", "Host", hasRules && "Rules", hasHa && "HA", "Memory"].filter(Boolean);
   const body = row => el("tbody", { "data-key": row.sealed?.uuid ?? `${row.host} ${row.name}` },
     el("tr", { "data-guest": row.name },
       el("th", { scope: "row" }, linkedName(row, status)),
       el("td", {}, tag(row.tone, stateWords(row, status)), !row.protected && [" ", tag("bad", "NOT PROTECTED")]),
       el("td", { "data-label": "on" }, name(row.host),
         row.isAway && el("p", { class: "soft small home" }, "home: ", name(row.sealed?.home))),
+      hasRules && el("td", { class: "rules" }, row.sealed && (row.rules || isAdmin()) && rulesOf(row.sealed, view)),
       hasHa && el("td", { class: "ha", "data-label": "HA" }, row.local_disk ? el("span", { class: "soft" }, "off (local disk)")
         : row.sealed ? haSetting(row.sealed) : row.ha),
       el("td", { class: "number" }, row.memory_mib && gib(row.memory_mib)),
@@ -118,12 +132,14 @@ function filtered(guests) {
     .filter(row => row.name.toLowerCase().includes(text));
 }
 
-export function drawGuests({ status, hosts, guests }) {
+export function drawGuests(view) {
+  const { hosts, guests } = view;
   drawFilters(guests);
   const open = openHosts(hosts);
   const canGoHome = row => row.isAway && open.some(host => host.name === row.sealed?.home);
-  draw(byId("guest-actions"), isAdmin() && guests.some(canGoHome) && button("home", "Send all home", sendAllHome));
+  const away = guests.filter(canGoHome);
+  draw(byId("guest-actions"), isAdmin() && away.length && button("home", "Send all home", () => sendAllHome(away)));
   const [shown, pages] = pager.split(filtered(guests));
   const whyEmpty = guests.length ? "No guest matches the filters." : "This host knows no guest.";
-  draw(byId("guests"), shown.length ? table(shown, status, open) : el("p", { class: "empty" }, whyEmpty), pages);
+  draw(byId("guests"), shown.length ? table(shown, view, open) : el("p", { class: "empty" }, whyEmpty), pages);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Shows a card for each host, with its guests and its memory.
 
-import { bringHome, confirmFence, drain, endDrain } from "./actions.js";
+import { bringHome, confirmFence, drain, endDrain, switchReservation } from "./actions.js";
 import { byId, draw, el, svg } from "./dom.js";
 import { showGuestsOf } from "./guests.js";
 import { hasProcess } from "./rows.js";
@@ -39,13 +39,14 @@ function memory(host) {
 }
 
 function actions({ sealed: host, canMoveGuests }, guests, isOld) {
-  const away = guests.filter(guest => guest.isAway && guest.sealed?.home === host.name).length;
-  const hasGuests = guests.some(guest => guest.host === host.name && hasProcess(guest));
+  const away = guests.filter(guest => guest.isAway && guest.sealed?.home === host.name);
+  const active = guests.filter(guest => guest.host === host.name && hasProcess(guest));
   return el("div", { class: "actions" },
+    button("reserve", host.reserved ? "End reservation" : "Reserve", () => switchReservation(host), { class: "plain" }),
     host.awaits_fencing && !isOld && button("fence", "Confirm fence", () => confirmFence(host), { class: "danger" }),
     canMoveGuests && [
-      away && !host.drained && button("home", `Bring ${count(away, "guest")} home`, () => bringHome(host)),
-      (!host.drained || hasGuests) && button("drain", "Drain", () => drain(host)),
+      away.length && !host.drained && button("home", `Bring ${count(away.length, "guest")} home`, () => bringHome(host, away)),
+      (!host.drained || active.length) && button("drain", "Drain", () => drain(host, active)),
       host.drained && button("end-drain", "End drain", () => endDrain(host)),
     ]);
 }
@@ -55,6 +56,7 @@ const card = (host, { status, guests }, isOld) =>
     el("header", {},
       el("h3", {}, name(host.name), host.own && el("span", { class: "soft small" }, " this host")),
       host.watchdog === false && tag("none", "no watchdog"),
+      host.sealed?.reserved && tag("info", "reserved"),
       tag(host.tone, host.words)),
     host.note && el("p", {}, prose(host.note)),
     host.since && el("p", {}, `since ${clock(host.since, status)}`),

@@ -141,6 +141,7 @@ class StatusPageLayoutTest {
     confirm();
     assertThat(browser.value(COMMANDS)).contains("leasehold|mute|--|host_offline|" + HOSTILE);
     click("[data-action=migrate]");
+    type("[name=target]", "kvm1");
     confirm();
     assertThat(browser.value(LAST_COMMAND))
         .isEqualTo("leasehold|migrate|--|" + new UUID(0, 1) + "|kvm1");
@@ -184,6 +185,71 @@ class StatusPageLayoutTest {
     confirm();
     assertThat(browser.value(LAST_COMMAND))
         .isEqualTo("leasehold|stop|--|web-shop-0|" + HOSTS.get(0));
+  }
+
+  @Test
+  void showsTheRulesOfAGuestAndSavesOnlyThoseThatHaveChanged() throws Exception {
+    open();
+    assertThat(browser.value(all("[data-guest=web-shop-2] .chip", "textContent")))
+        .isEqualTo("only on " + HOSTS.get(2) + ", retired,together shop,apart dns");
+    click("[data-guest=web-shop-2] [data-action=rules]");
+    assertThat(browser.value(one(CONFIRM) + ".disabled")).isEqualTo("true");
+    click("[name=only][value=kvm1]");
+    type("[name=apart]", "");
+    confirm();
+    assertThat(browser.value(LAST_COMMAND))
+        .isEqualTo(
+            "leasehold|ha|--only=kvm1,%s,retired|--apart=none|--|%s"
+                .formatted(HOSTS.get(2), new UUID(0, 2)));
+  }
+
+  @Test
+  void aRefusedRuleStaysInItsDialogUntilItIsChanged() throws Exception {
+    open();
+    click("[data-guest=web-shop-0] [data-action=rules]");
+    type("[name=together]", "shop");
+    assertThat(browser.value(all("dialog", "innerText"))).contains("On one host with web-shop-2.");
+    browser.value("window.refusal = 'the rules contradict each other'");
+    click(CONFIRM);
+    String failure = all("dialog[open] .alert", "innerText");
+    browser.until(failure, "the rules contradict each other");
+
+    type("[name=together]", "mail");
+    assertThat(browser.value(failure)).isEmpty();
+  }
+
+  @Test
+  void reservesAHostAndEndsAReservation() throws Exception {
+    state.withObject("/page/cluster/1").put("reserved", true);
+    open();
+    assertThat(browser.value(all(".host:has(.tag.info)", "dataset.host"))).isEqualTo("ginkgo");
+    for (String host : List.of("kvm1", "ginkgo")) {
+      click("[data-host=" + host + "] [data-action=reserve]");
+      confirm();
+    }
+    assertThat(browser.value(COMMANDS))
+        .isEqualTo("leasehold|ha|--reserve=kvm1 leasehold|ha|--unreserve=ginkgo");
+  }
+
+  @Test
+  void aMoveIgnoresTheRulesOnlyOnRequestAndAfterItsOwnDryRun() throws Exception {
+    open();
+    click("[data-guest=web-shop-0] [data-action=migrate]");
+    assertThat(browser.value(one("[name=ignore-rules]"))).isEqualTo("null");
+    click("[data-action=close]");
+    browser.until(one("dialog"), "null");
+
+    click("[data-guest=web-shop-2] [data-action=migrate]");
+    assertThat(browser.value(one(CONFIRM) + ".disabled")).isEqualTo("true");
+    type("[name=target]", "kvm1");
+    click("[name=ignore-rules]");
+    confirm();
+    assertThat(
+            browser.value(COMMANDS).replace("|--|" + new UUID(0, 2) + "|kvm1", "").split(" ", -1))
+        .containsExactly(
+            "leasehold|migrate|--dry-run",
+            "leasehold|migrate|--dry-run|--ignore-rules",
+            "leasehold|migrate|--ignore-rules");
   }
 
   @Test
@@ -457,6 +523,13 @@ class StatusPageLayoutTest {
     for (int i = 0; i < 2000; i++) {
       state.withArray("/report/guests").add(guest(i));
     }
+    ObjectNode rules = state.withObject("/report/guests/2/rules");
+    rules
+        .put("together", "shop")
+        .put("apart", "dns")
+        .putArray("only")
+        .add(HOSTS.get(2))
+        .add("retired");
     return state;
   }
 

@@ -12,11 +12,12 @@ window.cockpit = {
   dbus: () => ({ proxy: () => Object.assign(new EventTarget(), { Current: "sudo" }) }),
 
   // A command succeeds at once, unless the page follows its output. The test then ends window.followed.
+  // While a test has set window.refusal, a command fails with that message instead.
   spawn(argv, { pty }) {
     if (argv[1] !== "events") window.commands.push(argv.join("|"));
     const { promise, resolve, reject } = Promise.withResolvers();
     const process = { typed: "", resolve, reject };
-    queueMicrotask(() => process.print || resolve(""));
+    queueMicrotask(() => process.print || (window.refusal ? reject(new Error(window.refusal)) : resolve("")));
     return Object.assign(promise, {
       close() {},
       stream: print => (window.followed = Object.assign(process, { print })),
