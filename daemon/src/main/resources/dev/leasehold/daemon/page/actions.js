@@ -26,7 +26,8 @@ function ruleOverride(guests) {
   const box = checkbox({ name: "ignore-rules" });
   return {
     field: guests.some(({ rules }) => rules?.together || rules?.apart)
-      && el("label", { class: "check" }, box, "Ignore the rules to stay together or apart"),
+      && el("label", { class: "check" }, box, "Ignore the rules to stay together or apart",
+        el("code", { class: "soft whole" }, "--ignore-rules")),
     option: () => box.checked && "--ignore-rules",
   };
 }

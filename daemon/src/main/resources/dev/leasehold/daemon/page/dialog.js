@@ -7,7 +7,7 @@ import { outputOf, spawn } from "./session.js";
 import { button, icon, spinner } from "./widgets.js";
 
 /** Quotes an argument for display, because the user may copy the command into a shell. */
-const quoted = word => (/^[\w./=:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+const quoted = word => (/^[\w./=:,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
 /** The "--" keeps an operand that begins with a hyphen from being taken for an option. */
 const argv = ({ verb, options = [], operands = [] }, ...more) =>
@@ -72,7 +72,7 @@ export function openDialog({ title, label, body, command, progress, hasDryRun, i
     } else if (line !== commandLine.textContent) {
       confirm.disabled = true;
       dryRun.start(command(), isClean => {
-        confirm.textContent = isClean ? label : `${label} anyway`;
+        confirm.textContent = isClean ? label : "Try anyway";
         confirm.disabled = false;
       });
     }
@@ -93,7 +93,7 @@ export function openDialog({ title, label, body, command, progress, hasDryRun, i
       dialog.close();
       if (progress) byId("jobs").focus();
     } catch (error) {
-      draw(failure, el("pre", { class: "alert bad" }, error.message));
+      draw(failure, el("p", { class: "alert bad" }, error.message));
       setBusy(false);
       // The user must learn of the failure even if Escape has closed the dialog meanwhile.
       if (!dialog.open) show();

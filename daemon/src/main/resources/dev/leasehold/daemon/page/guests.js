@@ -69,7 +69,7 @@ function rulesOf(guest, { hosts, guests }) {
     el("span", { class: "soft" }, label), names.map((it, index) => [index ? ", " : " ", name(it)]));
   const edit = () => editRules(guest, hosts.flatMap(host => host.sealed ?? []), guests);
   return el("div", { class: "chips" },
-    chip("only on", ...only), chip("together", together), chip("apart", apart),
+    chip("only on", ...only), chip("together:", together), chip("apart:", apart),
     isAdmin() && button("rules", guest.rules ? "Edit" : "Add rule", edit,
       { class: "link", "aria-label": `${guest.rules ? "Edit rules of" : "Add rule for"} ${guest.name}` }));
 }

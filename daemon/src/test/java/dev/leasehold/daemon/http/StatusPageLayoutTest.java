@@ -191,7 +191,7 @@ class StatusPageLayoutTest {
   void showsTheRulesOfAGuestAndSavesOnlyThoseThatHaveChanged() throws Exception {
     open();
     assertThat(browser.value(all("[data-guest=web-shop-2] .chip", "textContent")))
-        .isEqualTo("only on " + HOSTS.get(2) + ", retired,together shop,apart dns");
+        .isEqualTo("only on " + HOSTS.get(2) + ", retired,together: shop,apart: dns");
     click("[data-guest=web-shop-2] [data-action=rules]");
     assertThat(browser.value(one(CONFIRM) + ".disabled")).isEqualTo("true");
     click("[name=only][value=kvm1]");
