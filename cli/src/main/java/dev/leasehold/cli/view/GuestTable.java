@@ -2,6 +2,7 @@
 package dev.leasehold.cli.view;
 
 import dev.leasehold.console.Printable;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.GuestText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
@@ -77,7 +78,7 @@ public final class GuestTable {
       return "";
     }
     List<Guest> shown =
-        report.guests().stream().filter(it -> all || it.state() != Guest.State.STOPPED).toList();
+        report.guests().stream().filter(it -> all || it.state() != GuestState.STOPPED).toList();
     int stopped = report.guests().size() - shown.size();
     String those =
         isCurrent

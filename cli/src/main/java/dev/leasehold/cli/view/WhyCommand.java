@@ -366,7 +366,7 @@ public final class WhyCommand extends Subcommand {
       long hostId = running.get().holder().hostId();
       reasons.addAll(
           uses(subject, view, it -> it.holder().hostId() != hostId && !it.isUnresponsive()));
-      subject.away(view).ifPresent(reasons::add);
+
       String where = running.get().forDisplay().place(now, ZoneId.systemDefault());
       String state = isPaused(subject.operand(), view) ? " is paused, and has its disks" : " runs";
       return WhyAnswer.ok(subject.guest() + state + where, "").and(reasons);
@@ -375,13 +375,6 @@ public final class WhyCommand extends Subcommand {
       List<Problem> full = new CopyOnWriteArrayList<>();
       view.read(() -> view.directory().store().full().ifPresent(full::add));
       full.forEach(it -> reasons.add(WhyAnswer.critical(it.cause(), it.remedy())));
-      for (Holding guard : view.stuckGuard()) {
-        String index = guard.use("the index of " + view.directory().displayPath(), view);
-        reasons.add(
-            WhyAnswer.critical(
-                "a start would time out, because no lease can be created: " + index,
-                "see whether a \"leasehold cleanup\" is stopped there"));
-      }
     }
     reasons.addAll(foreignLocks(subject, leases, view));
     down.ifPresent(reasons::addFirst);

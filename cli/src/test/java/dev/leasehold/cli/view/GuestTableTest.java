@@ -4,6 +4,7 @@ package dev.leasehold.cli.view;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.ha.record.PlacementRules;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.json.Json;
 import java.io.IOException;
@@ -13,7 +14,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class GuestTableTest {
-  private static Guest guest(String name, Guest.State state, String cause) {
+  private static Guest guest(String name, GuestState state, String cause) {
     return new Guest(
         name, Optional.empty(), state, "kvm1", true, Guest.Ha.ON, Optional.empty(), cause);
   }
@@ -26,7 +27,7 @@ class GuestTableTest {
     return new Guest(
         name,
         Optional.empty(),
-        Guest.State.RUNNING,
+        GuestState.RUNNING,
         "kvm1",
         true,
         Guest.Ha.ON,
@@ -60,8 +61,8 @@ class GuestTableTest {
   void aGuestThatHasFailedDoesNotReadAsIfAllWereWell() {
     List<Guest> guests =
         List.of(
-            guest("db", Guest.State.FAILED, "it has a local disk"),
-            guest("web", Guest.State.RUNNING, ""));
+            guest("db", GuestState.FAILED, "it has a local disk"),
+            guest("web", GuestState.RUNNING, ""));
     assertThat(GuestTable.of(guests, Instant.EPOCH))
         .hasValue(
             """

@@ -9,6 +9,7 @@ import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.report.LossReport;
@@ -293,7 +294,7 @@ public final class HostStatus {
       return report;
     }
     Predicate<Report.Guest> isLeftOut =
-        it -> isRunningHealthy(it) || (isUnread && it.state() == Report.Guest.State.UNKNOWN);
+        it -> isRunningHealthy(it) || (isUnread && it.state() == GuestState.UNKNOWN);
     String ownName = report.host().name();
     return report.with(
         report.guests().stream()

@@ -88,7 +88,6 @@ final class StoreScanner {
   private long headReadAt;
   private long headWantedAt;
   private long leasesWantedAt;
-  private int furtherLeases;
 
   /**
    * The limits of a scan. Whoever can write to the storage can forge thousands of holders in each
@@ -185,12 +184,6 @@ final class StoreScanner {
     start();
   }
 
-  /** Requests a read of this many leases, beginning with the least recently read lease. */
-  synchronized void wantLeases(int count) {
-    furtherLeases = Math.max(furtherLeases, count);
-    start();
-  }
-
   /**
    * Starts the search for the leases that a command seeks.
    *
@@ -199,12 +192,10 @@ final class StoreScanner {
    */
   synchronized Optional<LeaseSearch> search(LeaseQuery query) {
 
-    Stream<String> guard = directory.store().creationLease().stream();
     if (head.filter(Head::hasAllNames).isEmpty() || fault.isPresent() || isStuck(mode.timeout)) {
       return Optional.empty();
     }
-    List<String> names = Stream.concat(head.get().names().stream(), guard).toList();
-    LeaseSearch job = new LeaseSearch(query, names, limits.records() / SEARCHES);
+    LeaseSearch job = new LeaseSearch(query, head.get().names(), limits.records() / SEARCHES);
     jobs.removeIf(LeaseSearch::isOver);
     jobs.add(job);
     start();
@@ -234,7 +225,7 @@ final class StoreScanner {
 
   /** Whether the reads of the hosts, or all reads, that were requested up to a time have ended. */
   synchronized boolean hasRead(long askedAt, boolean withLeases) {
-    boolean hasLeases = furtherLeases == 0 && !hasLeaseOlderThan(Math.min(askedAt, leasesWantedAt));
+    boolean hasLeases = !hasLeaseOlderThan(Math.min(askedAt, leasesWantedAt));
     return headReadAt >= askedAt && (hasLeases || !withLeases);
   }
 
@@ -340,8 +331,7 @@ final class StoreScanner {
       Limits bounds = limits;
       return Optional.of(() -> readHead(now, bounds));
     }
-    furtherLeases = Math.min(furtherLeases, leases.size());
-    boolean isLeaseWanted = furtherLeases > 0 || hasLeaseOlderThan(leasesWantedAt);
+    boolean isLeaseWanted = hasLeaseOlderThan(leasesWantedAt);
     jobs.removeIf(LeaseSearch::isOver);
     isJobsTurn = !isJobsTurn || !isLeaseWanted;
     if (fault.isEmpty() && isJobsTurn && !jobs.isEmpty()) {
@@ -354,7 +344,6 @@ final class StoreScanner {
       String name = leases.firstEntry().getKey();
       return Optional.of(() -> keep(new LeaseReader(directory, storage).read(name), now));
     }
-    furtherLeases = 0;
     leasesWantedAt = 0;
     reader = Optional.empty();
     return Optional.empty();
@@ -452,6 +441,5 @@ final class StoreScanner {
     }
     kept += lease.size();
     leases.putLast(line.name(), lease);
-    furtherLeases = Math.max(0, furtherLeases - 1);
   }
 }
