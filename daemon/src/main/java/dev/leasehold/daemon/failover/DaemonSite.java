@@ -12,6 +12,7 @@ import dev.leasehold.console.ClockTime;
 import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.ha.host.HostFitness;
+import dev.leasehold.ha.host.RememberedRefusals;
 import dev.leasehold.ha.ports.GuestEvent;
 import dev.leasehold.ha.ports.Ports;
 import dev.leasehold.ha.ports.RecordProblem;
@@ -29,6 +30,7 @@ import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.stream.Collectors;
 
 /** Connects the controllers of guests to the daemon's watchdog, events and log. Thread-safe. */
@@ -36,6 +38,7 @@ final class DaemonSite implements Ports.DaemonPort {
   private final DaemonContext context;
   private final LeaseholdConfig config;
   private final HostFitness fitness;
+  private final RememberedRefusals refusals;
 
   /** This host's copy of the cluster's settings. */
   private final Records memory;
@@ -54,6 +57,21 @@ final class DaemonSite implements Ports.DaemonPort {
     this.memory = RecordDirectory.readableByAll(directory);
     this.copyFile = directory.resolve(ClusterSettings.RECORD);
     this.haDefault = config.restarts();
+    this.refusals =
+        new RememberedRefusals(
+            RecordDirectory.readableByAll(
+                context.environment().stateDirectory().resolve("guests/refused")),
+            RememberedRefusals::onThisHost,
+            context.log()::warn);
+  }
+
+  RememberedRefusals refusals() {
+    return refusals;
+  }
+
+  @Override
+  public void rememberRefusal(UUID guest, byte[] definition, String objection) {
+    refusals.remember(guest, definition, objection, context.clock().wallTime());
   }
 
   void fenceBy(FailoverService.Fencing callback) {

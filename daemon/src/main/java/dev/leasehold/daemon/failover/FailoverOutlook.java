@@ -13,6 +13,7 @@ import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.ha.host.GuestChecker;
 import dev.leasehold.ha.host.LocalCheck;
 import dev.leasehold.ha.host.OldDefinitions;
+import dev.leasehold.ha.host.RememberedRefusals;
 import dev.leasehold.ha.host.SystemDisk;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.FailoverWarnings;
@@ -74,13 +75,16 @@ final class FailoverOutlook {
       GuestStore store,
       Ports ports,
       Records hostRecords,
-      Libvirt libvirt) {
+      Libvirt libvirt,
+      RememberedRefusals refusals) {
     this.context = context;
     this.store = store;
     this.hostRecords = hostRecords;
     this.watch = ports.cluster();
     this.machine = ports.settings().machine();
-    this.local = new LocalCheck(config, store, watch, machine, libvirt, context.clock()::bootNanos);
+    this.local =
+        new LocalCheck(
+            config, store, watch, machine, libvirt, refusals, context.clock()::bootNanos);
     this.checker = new GuestChecker(local);
     this.forecastDue = context.clock().bootNanos();
     this.expiryDue = forecastDue;

@@ -213,7 +213,8 @@ public final class FailoverService extends Service implements LeaseListener, Gue
     context.manager().leases().guardCreation(scheduler::objectionToCreating);
     Records hostRecords = cluster.cluster().store().records();
     FailoverOutlook outlook =
-        new FailoverOutlook(context, config, store, ports, hostRecords, libvirt.libvirt());
+        new FailoverOutlook(
+            context, config, store, ports, hostRecords, libvirt.libvirt(), site.refusals());
     ClusterOverview shown =
         new ClusterOverview(context.manager(), ports, scheduler, Optional.of(outlook));
     overview = Optional.of(shown);

@@ -219,11 +219,13 @@ public final class GuestScheduler {
 
     @Override
     public List<GuestProcess> processes() {
-      Comparator<Guest> order =
-          Comparator.comparing((Guest it) -> recordOf(it.uuid()).isEmpty())
-              .thenComparingInt(it -> controllerOf(it.uuid()).rank())
-              .thenComparing(Guest::name);
-      return processes.stream().sorted(Comparator.comparing(GuestProcess::guest, order)).toList();
+      Comparator<GuestProcess> order =
+          Comparator.comparing((GuestProcess it) -> recordOf(it.guest().uuid()).isEmpty())
+              .thenComparingInt(it -> controllerOf(it.guest().uuid()).rank())
+              // libvirt would give a fixed port to an earlier guest that takes any port.
+              .thenComparing(it -> !it.hasFixedPort())
+              .thenComparing(it -> it.guest().name());
+      return processes.stream().sorted(order).toList();
     }
 
     @Override

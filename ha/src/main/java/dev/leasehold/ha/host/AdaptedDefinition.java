@@ -69,10 +69,7 @@ record AdaptedDefinition(DomainXml xml, List<String> leftOut, Optional<String> b
     return result;
   }
 
-  /**
-   * Lets libvirt choose each fixed port of a display that is taken. If another guest takes the port
-   * after this call, libvirt refuses the start, and the next attempt finds the port taken.
-   */
+  /** Lets libvirt choose each fixed port of a display that is taken. */
   AdaptedDefinition withFreePorts(LongPredicate isTaken) {
     AdaptedDefinition result = this;
     for (long port : xml.fixedPorts()) {

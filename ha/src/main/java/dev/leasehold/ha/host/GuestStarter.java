@@ -19,6 +19,7 @@ import dev.leasehold.libvirt.client.GuestLog;
 import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.client.StartErrors;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainXml;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
@@ -39,8 +40,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -124,7 +127,7 @@ public record GuestStarter(
     new HeldGuests(state).requireFree(guest);
     Launch launch = byDefinition(guest, name, /* discardsMemory= */ false, elsewhere);
     launch.call().run(newDeadline());
-    return launch.definition().leftOut();
+    return launch.definition().get().leftOut();
   }
 
   @Override
@@ -141,7 +144,11 @@ public record GuestStarter(
   }
 
   /** The call of libvirt that starts a guest, and the definition that the guest gets by it. */
-  private record Launch(AdaptedDefinition definition, Call call) {}
+  private record Launch(Supplier<AdaptedDefinition> definition, Call call) {
+    Launch(AdaptedDefinition definition, Call call) {
+      this(() -> definition, call);
+    }
+  }
 
   private interface Call {
     void run(BooleanSupplier isGivenUp) throws LibvirtException;
@@ -149,8 +156,26 @@ public record GuestStarter(
 
   /** Starts a guest as it ran. This never restores memory that was saved on this host. */
   private Launch byRecord(RestartDefinitions plan) {
-    AdaptedDefinition adapted = plan.run().withFreePorts(new HostInventory()::hasListener);
-    return new Launch(adapted, it -> libvirt.create(adapted.xml().text(), it));
+    AtomicReference<AdaptedDefinition> adapted =
+        new AtomicReference<>(plan.run().withFreePorts(new HostInventory()::hasListener));
+    return new Launch(adapted::get, it -> createWithFreePorts(adapted, it));
+  }
+
+  /** The starts of a failover run side by side, so another guest may just have got a fixed port. */
+  private void createWithFreePorts(
+      AtomicReference<AdaptedDefinition> adapted, BooleanSupplier isGivenUp)
+      throws LibvirtException {
+    try {
+      libvirt.create(adapted.get().xml().text(), isGivenUp);
+    } catch (LibvirtException e) {
+      Optional<Long> taken =
+          StartErrors.takenPort(e).filter(adapted.get().xml().fixedPorts()::contains);
+      if (taken.isEmpty()) {
+        throw e;
+      }
+      adapted.set(adapted.get().withFreePorts(taken.get()::equals));
+      createWithFreePorts(adapted, isGivenUp);
+    }
   }
 
   /**
@@ -288,7 +313,7 @@ public record GuestStarter(
                 RestartDefinitions.withoutMediaOfLastRun(kept));
     // This follows the activation, because a pool of logical volumes lists only the active ones.
     Destination here = new Destination(libvirt);
-    here.refreshPools(launch.definition().xml().text());
+    here.refreshPools(launch.definition().get().xml().text());
     if (!isSameHost) {
       define(record, plan, edited.isPresent());
       here.listSnapshots(kept).ifPresent(log::warn);
@@ -301,7 +326,7 @@ public record GuestStarter(
       implements Restart {
     @Override
     public List<String> leftOut() {
-      return launch.definition().leftOut();
+      return launch.definition().get().leftOut();
     }
 
     @Override

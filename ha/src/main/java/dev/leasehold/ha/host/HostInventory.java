@@ -15,6 +15,9 @@ import dev.leasehold.libvirt.domain.HostNeeds.Need;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.linux.Mounts;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.net.SocketException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,7 +28,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
-import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -50,9 +52,13 @@ public final class HostInventory {
   private static final Pattern LISTENER =
       Pattern.compile(" *[0-9]+: [0-9A-F]+:([0-9A-F]{4}) [0-9A-F]+:0000 0A ");
 
+  private static final String DEVICES = "sys/class/net/";
+  private static final Pattern LINK_NAME = Pattern.compile("[!-.0-~]{1,15}");
+
   private final Path root;
   private final Map<Need, Optional<FailoverObstacle>> lacks = new HashMap<>();
   private final Map<Need, Optional<String>> deadLinks = new HashMap<>();
+  private final Map<Need, Boolean> hostOnly = new HashMap<>();
   private final Map<String, List<String>> tables = new HashMap<>();
 
   private final DirectoryScan<Guests> definitions;
@@ -178,8 +184,14 @@ public final class HostInventory {
           unless(
               !hasListener(Long.parseLong(name)),
               "port " + name + " of its display is in use",
-              "a failover gives it another port, but a live migration fails; give the display"
-                  + " autoport='yes'");
+              "the guest would lose that port; give the display a port that is free on all hosts,"
+                  + " or autoport='yes'");
+      case ADDRESS ->
+          unless(
+              hasAddress(name),
+              "its display listens at " + name + ", which is no address of that host",
+              "take that address out of its <graphics>, and set vnc_listen or spice_listen in the"
+                  + " qemu.conf of each host");
       case PROCESSOR ->
           unless(
               Long.parseLong(name) <= last("cpu"),
@@ -243,6 +255,40 @@ public final class HostInventory {
         "create " + name + " on that host");
   }
 
+  private static boolean hasAddress(String literal) {
+    try {
+      InetAddress address = InetAddress.ofLiteral(literal);
+      return address.isAnyLocalAddress()
+          || address.isLoopbackAddress()
+          || NetworkInterface.getByInetAddress(address) != null;
+    } catch (IllegalArgumentException | SocketException e) {
+      return true; // Only QEMU resolves the name of a host, and so libvirt decides.
+    }
+  }
+
+  /**
+   * Names those networks and bridges among these needs that end at this host, because their bridge
+   * has no uplink. libvirt's {@code default} network does not count: a guest gets it unless someone
+   * chooses another, so it is no sign that its guests talk to each other.
+   */
+  List<String> hostOnlyNetworks(List<Need> needs) {
+    return needs.stream()
+        .filter(need -> hostOnly.computeIfAbsent(need, this::isHostOnly))
+        .map(Need::name)
+        .toList();
+  }
+
+  private boolean isHostOnly(Need need) {
+    Optional<String> bridge =
+        switch (need.kind()) {
+          case NETWORK -> LibvirtFiles.bridgeOf(networks(), need.name());
+          case INTERFACE -> Optional.of(need.name());
+          default -> Optional.empty();
+        };
+    return bridge.flatMap(this::uplinksOf).filter(List::isEmpty).isPresent()
+        && !bridge.equals(LibvirtFiles.bridgeOf(networks(), "default"));
+  }
+
   /** Names a bridge or an interface among these needs that has no carrier. */
   Optional<String> deadLink(List<Need> needs) {
     for (Need need : needs) {
@@ -269,18 +315,29 @@ public final class HostInventory {
    * on purpose.
    */
   private boolean lacksCarrier(String link) {
-    String devices = "sys/class/net/";
-    if (!link.matches("[!-.0-~]{1,15}")) {
-      return false;
+    Optional<List<String>> uplinks = uplinksOf(link);
+    if (uplinks.isEmpty()) {
+      return LINK_NAME.matcher(link).matches()
+          && lines(DEVICES + link + "/carrier").contains("0")
+          && !isTap(link);
     }
-    Predicate<String> isTap = name -> !lines(devices + name + "/tun_flags").isEmpty();
-    Path ports = root.resolve(devices + link + "/brif");
-    if (!Files.isDirectory(ports)) {
-      return lines(devices + link + "/carrier").contains("0") && !isTap.test(link);
+    return !uplinks.get().isEmpty()
+        && uplinks.get().stream().noneMatch(it -> lines(DEVICES + it + "/carrier").contains("1"));
+  }
+
+  /** Names the ports of a bridge that are no taps; empty if the link is no bridge of Linux. */
+  private Optional<List<String>> uplinksOf(String link) {
+    if (!LINK_NAME.matcher(link).matches()) {
+      return Optional.empty();
     }
-    List<String> uplinks = namesIn(ports).stream().filter(isTap.negate()).toList();
-    return !uplinks.isEmpty()
-        && uplinks.stream().noneMatch(it -> lines(devices + it + "/carrier").contains("1"));
+    Path ports = root.resolve(DEVICES + link + "/brif");
+    return Files.isDirectory(ports)
+        ? Optional.of(namesIn(ports).stream().filter(it -> !isTap(it)).toList())
+        : Optional.empty();
+  }
+
+  private boolean isTap(String link) {
+    return !lines(DEVICES + link + "/tun_flags").isEmpty();
   }
 
   /** Whether a process of this host listens on a TCP port, at whichever address. */

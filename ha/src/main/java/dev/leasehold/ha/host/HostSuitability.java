@@ -133,7 +133,16 @@ public final class HostSuitability {
   /** Whether libvirt is asked to start the guest even if the host does not meet this need. */
   private boolean isLeftToLibvirt(Need need) {
     return switch (need.kind()) {
-      case NETWORK, INTERFACE, FILTER, SECRET, PROGRAM, PORT, PROCESSOR, NUMA_NODE, DIRECTORY ->
+      case NETWORK,
+          INTERFACE,
+          FILTER,
+          SECRET,
+          PROGRAM,
+          PORT,
+          ADDRESS,
+          PROCESSOR,
+          NUMA_NODE,
+          DIRECTORY ->
           true;
       // The guest's UEFI variables suit only the firmware that has written them.
       case FILE -> !need.name().equals(loader);

@@ -226,15 +226,25 @@ public final class LibvirtMoves implements GuestMoves {
     if (refusal.isPresent()) {
       throw new IOException(refusal.get());
     }
-    return () -> {
+    return takenPorts -> {
       String file = "migrating-" + uuid;
-      recordsIn(directory).replace(file, running.getBytes(StandardCharsets.UTF_8));
+      recordsIn(directory)
+          .replace(file, withoutPorts(running, takenPorts).getBytes(StandardCharsets.UTF_8));
       MaintenanceSettings settings = settings();
       String uri = settings.uriOf(host);
       Libvirt.Migration migration =
           here.migrate(uuid, uri, directory.resolve(file), persistent, settings.optionsFor(host));
       return new Watched(guest, images, file, migration);
     };
+  }
+
+  private static String withoutPorts(String xml, List<Long> ports) {
+    if (ports.isEmpty()) {
+      return xml;
+    }
+    return DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8))
+        .map(it -> new AdaptedDefinition(it).withFreePorts(ports::contains).xml().text())
+        .orElse(xml);
   }
 
   /** A migration that is cut off if the guest's disks change before libvirt has begun it. */

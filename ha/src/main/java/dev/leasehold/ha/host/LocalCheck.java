@@ -39,6 +39,7 @@ public final class LocalCheck implements GuestChecker.CheckPort {
   private final Path leases;
   private final LongSupplier nanos;
   private final Hypervisor libvirt;
+  private final RememberedRefusals refusals;
   private final HostInventory firstInventory = new HostInventory();
   private final Examinations examinations = new Examinations();
 
@@ -52,12 +53,14 @@ public final class LocalCheck implements GuestChecker.CheckPort {
       StoreWatch watch,
       String machine,
       Capabilities libvirt,
+      RememberedRefusals refusals,
       LongSupplier nanos) {
     this.store = store;
     this.watch = watch;
     this.machine = machine;
     this.leases = Path.of(config.diskLeaseDir());
     this.nanos = nanos;
+    this.refusals = refusals;
     this.libvirt = new Hypervisor(libvirt, nanos);
   }
 
@@ -89,6 +92,7 @@ public final class LocalCheck implements GuestChecker.CheckPort {
   }
 
   private Examination ofOwnGuest(RecordWithArchive guest) throws IOException {
+    refusals.noteOwnRun(guest.record());
     StartVerdict own = OwnGuestCheck.of(guest, filesOf(guest.record()), Mounts.own(), inventory());
     List<HostNeeds.Need> needs =
         guest
@@ -97,7 +101,8 @@ public final class LocalCheck implements GuestChecker.CheckPort {
             .flatMap(it -> HostNeeds.parse(new String(it, StandardCharsets.UTF_8)))
             .map(HostNeeds::needs)
             .orElse(List.of());
-    return host -> own.withDeadLink(host.deadLink(needs));
+    return host ->
+        own.withDeadLink(host.deadLink(needs)).withHostOnlyNetworks(host.hostOnlyNetworks(needs));
   }
 
   /**
@@ -126,7 +131,8 @@ public final class LocalCheck implements GuestChecker.CheckPort {
     return host ->
         (check.isArriving(host)
                 ? StartVerdict.arriving(record)
-                : StartVerdict.on(record, check.forecast(host, libvirt, ofVolumes)))
+                : StartVerdict.on(
+                    record, refusals.orRefusal(check.forecast(host, libvirt, ofVolumes), guest)))
             .ejecting(ejects)
             .withDeadLink(check.deadLink(host));
   }

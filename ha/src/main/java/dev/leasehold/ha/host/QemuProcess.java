@@ -104,6 +104,11 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
   }
 
   @Override
+  public boolean hasFixedPort() {
+    return files.domain().has(Feature.FIXED_PORT);
+  }
+
+  @Override
   public long memory() {
     return files.memory();
   }

@@ -3,6 +3,7 @@ package dev.leasehold.ha.placement;
 
 import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.ha.placement.Placement.Choice;
@@ -50,7 +51,10 @@ public final class FailoverCheck {
               "guests that do not fail over, because their HA is off or they are suspended: "
                   + Placement.listed(withoutHa)));
     }
-
+    for (NetworkMates mates : NetworkMates.in(facts)) {
+      findings.add(
+          Topic.FAILOVER.warning(mates.cause(), mates.remedy()).withSeverity(Severity.NOTICE));
+    }
     return findings;
   }
 

@@ -60,8 +60,12 @@ public interface GuestMoves {
   /** A migration whose definitions are ready. Beginning it does not touch the guest's disks. */
   @FunctionalInterface
   interface PreparedMigration {
-    /** Begins the migration, which continues if the daemon ends. */
-    Libvirt.Migration begin() throws IOException;
+    /**
+     * Begins the migration, which continues if the daemon ends.
+     *
+     * @param takenPorts the fixed ports of displays in place of which libvirt is to choose others
+     */
+    Libvirt.Migration begin(List<Long> takenPorts) throws IOException;
   }
 
   /** Checks a guest's images, and makes the definitions with which it migrates. */

@@ -57,6 +57,9 @@ public interface GuestProcess {
   /** Whether a guest agent has opened its channel, which shows that the guest has booted. */
   boolean hasConnectedAgent();
 
+  /** Whether a display of the guest has a port that libvirt is not free to choose. */
+  boolean hasFixedPort();
+
   /** Returns the guest's declared memory in MiB; 0 if it has huge pages. */
   long memory();
 

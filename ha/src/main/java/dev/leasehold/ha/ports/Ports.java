@@ -101,7 +101,10 @@ public record Ports(
     }
   }
 
-  /** The port to the rest of the daemon. Only {@link #claim} may block. Thread-safe. */
+  /**
+   * The port to the rest of the daemon. Only {@link #claim} may block on shared storage.
+   * Thread-safe.
+   */
   public interface DaemonPort {
 
     /** Whether a watchdog resets this host before its leases are free. */
@@ -114,6 +117,9 @@ public record Ports(
     default boolean lacksDisks(String guest) {
       return false;
     }
+
+    /** Tells the failover check that libvirt would refuse each further start by a definition. */
+    default void rememberRefusal(UUID guest, byte[] definition, String objection) {}
 
     /** Returns the cluster's present default for HA. */
     RestartPolicy haDefault();

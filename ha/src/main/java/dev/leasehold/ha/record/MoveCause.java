@@ -68,6 +68,8 @@ public record MoveCause(Code code, List<String> details, Optional<MoveCause> nex
     TARGET_DRAINED("host %s is being drained too"),
     /** The second detail is the error of libvirt or of the system. */
     MIGRATION_FAILED("the migration to %s failed: %s"),
+    /** The second detail is the error of libvirt or of QEMU. */
+    DEFINITION_REFUSED("libvirt on %s refuses its definition, and would not start it either: %s"),
     MIGRATION_CUT_OFF("the migration to %s failed: it was cut off"),
     NO_PROGRESS(
         "the migration to %s failed: it was given up after %s minutes without progress; try again"

@@ -19,6 +19,7 @@ import java.util.UUID;
  * @param subject the UUID of the guest. A cancellation may name a request instead, and a drain has
  *     {@link #ALL_GUESTS}
  * @param target the name of the only host that is to get guests, if the user has named one
+ * @param objection libvirt's error, in a request to {@link Kind#REMEMBER_REFUSAL}
  */
 public record Request(
     UUID id,
@@ -26,7 +27,8 @@ public record Request(
     Kind kind,
     UUID subject,
     Optional<String> target,
-    Set<Flag> flags) {
+    Set<Flag> flags,
+    Optional<String> objection) {
   /** The subject of a drain. */
   public static final UUID ALL_GUESTS = new UUID(0, 0);
 
@@ -36,6 +38,17 @@ public record Request(
   /** Copies the flags. */
   public Request {
     flags = Set.copyOf(flags);
+  }
+
+  /** Creates a request without an {@link #objection}. */
+  public Request(
+      UUID id,
+      Addressee addressee,
+      Kind kind,
+      UUID subject,
+      Optional<String> target,
+      Set<Flag> flags) {
+    this(id, addressee, kind, subject, target, flags, Optional.empty());
   }
 
   /** What a request asks for. */
@@ -56,6 +69,8 @@ public record Request(
     CHOOSE_FIRMWARE,
     /** Prepares for a guest that is about to migrate to the addressee. Only a daemon asks this. */
     PREPARE,
+    /** Tells the addressee that its libvirt has refused a guest's definition in a migration. */
+    REMEMBER_REFUSAL,
     /** Cancels one request, or all requests for one guest. */
     CANCEL
   }
@@ -116,6 +131,7 @@ public record Request(
         .put("kind", kind)
         .put("subject", subject)
         .putAll("target", target.stream().toList())
+        .putAll("objection", objection.stream().toList())
         .putAll("flag", flags.stream().sorted().toList());
   }
 
@@ -130,6 +146,7 @@ public record Request(
         fields.get("kind", Kind::valueOf),
         fields.get("subject", UUID::fromString),
         fields.find("target"),
-        Set.copyOf(fields.all("flag", Flag::valueOf)));
+        Set.copyOf(fields.all("flag", Flag::valueOf)),
+        fields.find("objection"));
   }
 }

@@ -99,6 +99,10 @@ public record RequestOutcome(Code code, List<String> details, Optional<MoveCause
 
     CONNECTION_FAILS(Severity.WARNING, "%s\nTo mend that, %s"),
     NO_RETURN(Severity.WARNING, "guest %s could not come back from %s to %s: %s"),
+    PORT_TAKEN(
+        Severity.WARNING,
+        "guest %s has lost port %s of its display, which another guest on %s has; \"virsh"
+            + " domdisplay\" there shows its new port"),
     OVERCOMMITS(Severity.WARNING, "guest %s: %s"),
     TARGET_DRAINED(
         Severity.WARNING,

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Collectors;
 
 /**
  * What one host has found when it checked the guests of the cluster against itself. It publishes
@@ -50,6 +51,8 @@ public final class Verdicts {
    * @param isArriving whether the guest is migrating to this host, whose offer therefore lacks the
    *     memory of that guest already
    * @param liveObstacle why the guest's present run cannot migrate to this host
+   * @param hostOnlyNetworks the guest's networks that end at this host; only its own host publishes
+   *     them
    */
   public record StartVerdict(
       long fingerprint,
@@ -58,7 +61,8 @@ public final class Verdicts {
       boolean ejects,
       Optional<String> deadLink,
       boolean isArriving,
-      Optional<FailoverObstacle> liveObstacle) {
+      Optional<FailoverObstacle> liveObstacle,
+      List<String> hostOnlyNetworks) {
 
     /** Creates a verdict that has nothing against a migration in particular. */
     public StartVerdict(
@@ -68,13 +72,21 @@ public final class Verdicts {
         boolean ejects,
         Optional<String> deadLink,
         boolean isArriving) {
-      this(fingerprint, obstacle, hugePages, ejects, deadLink, isArriving, Optional.empty());
+      this(
+          fingerprint,
+          obstacle,
+          hugePages,
+          ejects,
+          deadLink,
+          isArriving,
+          Optional.empty(),
+          List.of());
     }
 
     /** Returns this verdict with another value of {@link #liveObstacle}. */
     public StartVerdict withLiveObstacle(Optional<FailoverObstacle> found) {
       return new StartVerdict(
-          fingerprint, obstacle, hugePages, ejects, deadLink, isArriving, found);
+          fingerprint, obstacle, hugePages, ejects, deadLink, isArriving, found, hostOnlyNetworks);
     }
 
     /** Returns the verdict on a guest that has no huge pages. */
@@ -92,13 +104,33 @@ public final class Verdicts {
     /** Returns this verdict with another value of {@link #ejects}. */
     public StartVerdict ejecting(boolean ejects) {
       return new StartVerdict(
-          fingerprint, obstacle, hugePages, ejects, deadLink, isArriving, liveObstacle);
+          fingerprint,
+          obstacle,
+          hugePages,
+          ejects,
+          deadLink,
+          isArriving,
+          liveObstacle,
+          hostOnlyNetworks);
     }
 
     /** Returns this verdict with another value of {@link #deadLink}. */
     public StartVerdict withDeadLink(Optional<String> link) {
       return new StartVerdict(
-          fingerprint, obstacle, hugePages, ejects, link, isArriving, liveObstacle);
+          fingerprint,
+          obstacle,
+          hugePages,
+          ejects,
+          link,
+          isArriving,
+          liveObstacle,
+          hostOnlyNetworks);
+    }
+
+    /** Returns this verdict with another value of {@link #hostOnlyNetworks}. */
+    public StartVerdict withHostOnlyNetworks(List<String> names) {
+      return new StartVerdict(
+          fingerprint, obstacle, hugePages, ejects, deadLink, isArriving, liveObstacle, names);
     }
   }
 
@@ -109,6 +141,7 @@ public final class Verdicts {
   private final Map<Long, FailoverObstacle> liveObstacles;
   private final Map<Long, HugePages> hugePages;
   private final Map<Long, String> deadLinks;
+  private final Map<Long, List<String>> hostOnlyNetworks;
 
   /** The fingerprints of the guests that would lose a CD, sorted. */
   private final long[] ejecting;
@@ -122,6 +155,7 @@ public final class Verdicts {
       Map<Long, FailoverObstacle> liveObstacles,
       Map<Long, HugePages> hugePages,
       Map<Long, String> deadLinks,
+      Map<Long, List<String>> hostOnlyNetworks,
       long[] ejecting,
       long[] arriving) {
     this.checked = checked;
@@ -129,6 +163,7 @@ public final class Verdicts {
     this.liveObstacles = liveObstacles;
     this.hugePages = hugePages;
     this.deadLinks = deadLinks;
+    this.hostOnlyNetworks = hostOnlyNetworks;
     this.ejecting = ejecting;
     this.arriving = arriving;
     Arrays.sort(checked);
@@ -154,6 +189,13 @@ public final class Verdicts {
         liveObstacles,
         hugePages,
         deadLinks,
+        all.stream()
+            .filter(it -> !it.hostOnlyNetworks().isEmpty())
+            .collect(
+                Collectors.toMap(
+                    StartVerdict::fingerprint,
+                    StartVerdict::hostOnlyNetworks,
+                    (first, _) -> first)),
         all.stream().filter(StartVerdict::ejects).mapToLong(StartVerdict::fingerprint).toArray(),
         all.stream()
             .filter(StartVerdict::isArriving)
@@ -225,6 +267,11 @@ public final class Verdicts {
     return deadLinks.values().stream().distinct().sorted().toList();
   }
 
+  /** Names the networks of a guest of this host that end at this host. */
+  public List<String> hostOnlyNetworks(GuestRecord guest) {
+    return hostOnlyNetworks.getOrDefault(fingerprintOf(guest), List.of());
+  }
+
   /** Returns the huge pages that a guest of this host takes. */
   public Optional<HugePages> hugePages(GuestRecord guest) {
     return Optional.ofNullable(hugePages.get(fingerprintOf(guest)));
@@ -256,7 +303,11 @@ public final class Verdicts {
     List<Fields> takers = new ArrayList<>();
     hugePages.forEach(
         (guest, pages) -> takers.add(new Fields().put("guest", guest).put("pages", pages.text())));
+    List<Fields> confined = new ArrayList<>();
+    hostOnlyNetworks.forEach(
+        (guest, names) -> confined.add(new Fields().put("guest", guest).putAll("network", names)));
     offer
+        .putItems("host_only", confined)
         .put("checked", encode(checked))
         .put("ejecting", encode(ejecting))
         .putItems("obstacle", itemsOf(obstacles))
@@ -307,12 +358,17 @@ public final class Verdicts {
         deadLinks.put(guest, item.text("link"));
       }
     }
+    Map<Long, List<String>> hostOnlyNetworks = new HashMap<>();
+    for (Fields item : offer.items("host_only")) {
+      hostOnlyNetworks.put(item.get("guest", Long::parseLong), item.all("network"));
+    }
     return new Verdicts(
         offer.find("checked", Verdicts::decode).orElse(new long[0]),
         obstaclesIn(offer, "obstacle"),
         obstaclesIn(offer, "live_obstacle"),
         hugePages,
         deadLinks,
+        hostOnlyNetworks,
         offer.find("ejecting", Verdicts::decode).orElse(new long[0]),
         offer.find("arriving", Verdicts::decode).orElse(new long[0]));
   }
@@ -344,6 +400,7 @@ public final class Verdicts {
         && obstacles.equals(that.obstacles)
         && liveObstacles.equals(that.liveObstacles)
         && hugePages.equals(that.hugePages)
+        && hostOnlyNetworks.equals(that.hostOnlyNetworks)
         && deadLinks.equals(that.deadLinks);
   }
 

@@ -98,8 +98,10 @@ record MigrationRules(Course course) {
             course.order().with(new Order.Failure(host, cause, failed.isTemporary())), next);
       }
       // A connection that loses its packets looks like a guest that is too busy.
-      case StageResult.Obstacle stalled ->
-          course.enter(course.order().with(new Order.Failure(host, stalled.cause(), true)), next);
+      case StageResult.Obstacle(MoveCause cause) -> {
+        boolean isTemporary = cause.code() == MoveCause.Code.NO_PROGRESS;
+        yield course.enter(course.order().with(new Order.Failure(host, cause, isTemporary)), next);
+      }
       default -> course.endWith(result);
     };
   }

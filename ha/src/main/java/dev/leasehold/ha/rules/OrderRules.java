@@ -40,7 +40,7 @@ final class OrderRules {
       case START, FETCH -> new StartRules(course, upkeep).next();
       case MOVE, DRAIN -> new MoveRules(course).next();
       case FORGET, CHOOSE_FIRMWARE -> override(course);
-      case PREPARE -> receive(course);
+      case PREPARE, REMEMBER_REFUSAL -> receive(course);
       case CANCEL -> throw new IllegalStateException("a cancellation has no order");
     };
   }

@@ -14,6 +14,7 @@ import dev.leasehold.ha.rules.Order;
 import dev.leasehold.ha.rules.Stage;
 import dev.leasehold.ha.rules.StageResult;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 import java.util.UUID;
 
@@ -55,6 +56,12 @@ public record Errand(Order order, String name, Work work, Ports ports, GuestLedg
   /** Returns the guest's persistent definition on this host. */
   Optional<Definition.Local> definition() {
     return ports.definitions().find(uuid(), name);
+  }
+
+  /** Returns an id that no other attempt of any move has. */
+  UUID newId() {
+    String unique = order.request().id() + " " + uuid() + " " + ports.nanos();
+    return UUID.nameUUIDFromBytes(unique.getBytes(StandardCharsets.UTF_8));
   }
 
   static StageResult answer(RequestOutcome outcome) {

@@ -4,13 +4,22 @@ package dev.leasehold.ha.worker;
 import dev.leasehold.ha.ports.GuestMoves;
 import dev.leasehold.ha.ports.GuestProcess;
 import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.MoveCause;
+import dev.leasehold.ha.record.Request;
+import dev.leasehold.ha.record.RequestOutcome.Code;
 import dev.leasehold.ha.rules.Attempt;
 import dev.leasehold.ha.rules.StageResult;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.client.StartErrors;
+import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
 
 /** The workers that have libvirt migrate a guest. They block on storage and on libvirt. */
 record LiveMigration(Errand errand) {
@@ -60,7 +69,65 @@ record LiveMigration(Errand errand) {
             .moves()
             .prepareMigration(errand.order().qemu(), errand.readOwnRecord(), attempt().host());
     errand.work().commit(progress("0 %"));
-    return follow(prepared.begin());
+    try {
+      return beginAndFollow(prepared, List.of());
+    } catch (LibvirtException e) {
+      Optional<String> objection = StartErrors.lastingObjection(e);
+      if (objection.isEmpty()) {
+        throw e;
+      }
+      tellDestination(objection.get());
+      return new StageResult.Obstacle(
+          MoveCause.Code.DEFINITION_REFUSED.of(attempt().host(), objection.get()));
+    }
+  }
+
+  /** Begins again whenever libvirt names a further port of a display that another guest has. */
+  private StageResult beginAndFollow(GuestMoves.PreparedMigration prepared, List<Long> takenPorts)
+      throws IOException {
+    try {
+      StageResult result = follow(prepared.begin(takenPorts));
+      if (result instanceof StageResult.Done) {
+        for (long port : takenPorts) {
+          errand
+              .work()
+              .tell(Code.PORT_TAKEN.of(errand.name(), Long.toString(port), attempt().host()));
+        }
+      }
+      return result;
+    } catch (LibvirtException e) {
+      Optional<Long> port = StartErrors.takenPort(e);
+      if (port.isEmpty() || takenPorts.contains(port.get()) || errand.work().isCalledOff()) {
+        throw e;
+      }
+      return beginAndFollow(prepared, Stream.concat(takenPorts.stream(), port.stream()).toList());
+    }
+  }
+
+  /** libvirt gives its error only to the source, but the destination has to remember it. */
+  private void tellDestination(String objection) {
+    Optional<GuestStore.Offer> target = errand.work().offerOf(attempt().host());
+    if (target.isEmpty() || !attempt().before().isRecorded()) {
+      return;
+    }
+    Request request =
+        new Request(
+            errand.newId(),
+            Request.Addressee.of(target.get()),
+            Request.Kind.REMEMBER_REFUSAL,
+            errand.uuid(),
+            Optional.empty(),
+            Set.of(),
+            Optional.of(objection));
+    try {
+      errand.ports().requesting().requests().submit(request);
+    } catch (IOException e) {
+      errand
+          .ports()
+          .warn(
+              "host %s cannot be told that it has refused guest %s: %s"
+                  .formatted(attempt().host(), errand.name(), Reason.of(e)));
+    }
   }
 
   private String progress(String how) {

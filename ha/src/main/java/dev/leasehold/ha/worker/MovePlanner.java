@@ -5,6 +5,7 @@ import dev.leasehold.cluster.Liveness;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.Mobility;
 import dev.leasehold.ha.placement.MovePlan;
+import dev.leasehold.ha.placement.NetworkMates;
 import dev.leasehold.ha.ports.GuestMoves;
 import dev.leasehold.ha.ports.GuestProcess;
 import dev.leasehold.ha.ports.Ports;
@@ -84,10 +85,20 @@ public record MovePlanner(
               .anyMatch(
                   it -> it instanceof MovePlan.Stay stay && (stay.isPending() || isAnyOverdue));
       if (!isPending || work.isOver(since, PENDING)) {
+        tellOfNetworkMates(guests, facts);
         return steps;
       }
       work.proceed("waiting for the other hosts to check the guests");
       ports.tasks().sleep(Work.POLL);
+    }
+  }
+
+  private void tellOfNetworkMates(List<GuestProcess> moving, FailoverFacts facts) {
+    List<UUID> uuids = moving.stream().map(it -> it.guest().uuid()).toList();
+    for (NetworkMates mates : NetworkMates.in(facts)) {
+      if (mates.guests().stream().map(GuestRecord::uuid).anyMatch(uuids::contains)) {
+        work.tell(Code.NOTICE.of(mates.cause() + "; " + mates.remedy()));
+      }
     }
   }
 

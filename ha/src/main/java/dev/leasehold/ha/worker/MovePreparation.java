@@ -20,12 +20,10 @@ import dev.leasehold.ha.rules.StageResult;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.Guest;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.UUID;
 import java.util.stream.Collectors;
 
 /**
@@ -99,10 +97,16 @@ final class MovePreparation {
     }
     MoveCause all =
         failures.stream().map(Order.Failure::cause).reduce(MoveCause::and).orElseThrow();
-    // A host to which the guest could not migrate may still be able to start it.
-    return failures.stream().anyMatch(Order.Failure::isTemporary)
+    // A host to which the guest could not migrate may still be able to start it, unless it has
+    // refused the definition. Its offer says so only after some seconds.
+    Set<String> refusing =
+        failures.stream()
+            .filter(it -> it.cause().code() == MoveCause.Code.DEFINITION_REFUSED)
+            .map(Order.Failure::host)
+            .collect(Collectors.toSet());
+    return refusing.equals(failed) || failures.stream().anyMatch(Order.Failure::isTemporary)
         ? new MovePlan.Stay(Optional.empty(), all, false)
-        : planner.plan(List.of(process), target, Set.of(), Optional.of(all)).getFirst();
+        : planner.plan(List.of(process), target, refusing, Optional.of(all)).getFirst();
   }
 
   /**
@@ -181,7 +185,8 @@ final class MovePreparation {
       throw new IOException("host " + attempt.host() + " has gone offline");
     }
     Attempt.Live parked =
-        new Attempt.Live(((Attempt.Live) attempt.way()).warning(), Optional.of(newId().toString()));
+        new Attempt.Live(
+            ((Attempt.Live) attempt.way()).warning(), Optional.of(errand.newId().toString()));
     return new StageResult.Planned(
         new Attempt(attempt.host(), parked, attempt.before(), attempt.fate()));
   }
@@ -206,7 +211,12 @@ final class MovePreparation {
     Request.Addressee daemon = Request.Addressee.of(target.get());
     Request request =
         new Request(
-            newId(), daemon, Request.Kind.PREPARE, errand.uuid(), Optional.empty(), Set.of());
+            errand.newId(),
+            daemon,
+            Request.Kind.PREPARE,
+            errand.uuid(),
+            Optional.empty(),
+            Set.of());
     requests.submit(request);
     boolean _ =
         errand
@@ -222,13 +232,6 @@ final class MovePreparation {
           ? LibvirtException.refused(refusal.get().details().getLast())
           : LibvirtException.unanswered(refusal.get().message());
     }
-  }
-
-  /** Returns an id that no other attempt of any move has. */
-  private UUID newId() {
-    String unique =
-        errand.order().request().id() + " " + errand.uuid() + " " + errand.ports().nanos();
-    return UUID.nameUUIDFromBytes(unique.getBytes(StandardCharsets.UTF_8));
   }
 
   private boolean hasSnapshots() throws IOException {

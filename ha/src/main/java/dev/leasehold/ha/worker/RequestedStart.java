@@ -25,8 +25,10 @@ import dev.leasehold.ha.rules.LeaseEvidence;
 import dev.leasehold.ha.rules.StageResult;
 import dev.leasehold.ha.rules.StartAdvice;
 import dev.leasehold.ha.rules.StartPurpose;
+import dev.leasehold.libvirt.client.StartErrors;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -292,6 +294,9 @@ final class RequestedStart {
       }
       return new StartResult.Started();
     } catch (IOException e) {
+      byte[] xml = defined.get().xml().getBytes(StandardCharsets.UTF_8);
+      StartErrors.lastingObjection(e)
+          .ifPresent(it -> ports.daemon().rememberRefusal(errand.uuid(), xml, it));
       return new StartResult.Failed(gate.takeRefusal().orElse(Restarter.messageOf(e)));
     }
   }

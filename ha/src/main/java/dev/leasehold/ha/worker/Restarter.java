@@ -11,6 +11,7 @@ import dev.leasehold.ha.ports.Ports;
 import dev.leasehold.ha.record.CountedRestart;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
+import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore.Offer;
@@ -30,6 +31,7 @@ import dev.leasehold.ha.rules.StartPurpose;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.client.StartErrors;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
@@ -272,6 +274,14 @@ public final class Restarter {
       }
       if (e.isRefusal() || restart.abandon(this::noteAbandoned)) {
         boolean _ = ledger.exclusively(() -> putBack(kept));
+      }
+      Optional<String> objection = StartErrors.lastingObjection(e);
+      if (objection.isPresent()) {
+        String part =
+            origin == GuestStarts.Origin.REBOOT ? GuestArchive.DEFINED : GuestArchive.RUNNING;
+        kept.archive()
+            .xml(part)
+            .ifPresent(it -> ports.daemon().rememberRefusal(begun.uuid(), it, objection.get()));
       }
       // This host itself ends its guests when it shuts down, and when it loses its lease.
       boolean isFromOutside =

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.worker;
 
+import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.rules.Attempt;
 import dev.leasehold.ha.rules.GuestView;
 import dev.leasehold.ha.rules.Stage;
 import dev.leasehold.ha.rules.StageResult;
 import java.io.IOException;
+import java.util.Optional;
 
 /** Has the calls of each {@link Stage} made, for the orders of one guest. Each method blocks. */
 public record StageWorkers(Restarter restarter, ProcessGate gate) {
@@ -86,13 +89,22 @@ public record StageWorkers(Restarter restarter, ProcessGate gate) {
   }
 
   private static StageResult receive(Errand errand) throws IOException {
-    errand
-        .moves()
-        .prepareFor(
-            errand
-                .ledger()
-                .read()
-                .orElseThrow(() -> new IOException("the guest's record cannot be read")));
+    GuestRecord guest =
+        errand
+            .ledger()
+            .read()
+            .orElseThrow(() -> new IOException("the guest's record cannot be read"));
+    Optional<String> objection = errand.order().request().objection();
+    if (objection.isEmpty()) {
+      errand.moves().prepareFor(guest);
+    } else {
+      errand
+          .ledger()
+          .archive()
+          .xml(GuestArchive.RUNNING)
+          .ifPresent(
+              it -> errand.ports().daemon().rememberRefusal(guest.uuid(), it, objection.get()));
+    }
     return new StageResult.Done();
   }
 }

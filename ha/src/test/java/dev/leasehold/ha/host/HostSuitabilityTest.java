@@ -17,6 +17,8 @@ import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.domain.DomainCapabilities;
 import dev.leasehold.libvirt.domain.DomainXml;
 import dev.leasehold.libvirt.domain.HostNeeds.Emulation;
+import dev.leasehold.libvirt.domain.HostNeeds.Kind;
+import dev.leasehold.libvirt.domain.HostNeeds.Need;
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.testkit.Waiting;
 import java.io.ByteArrayInputStream;
@@ -263,6 +265,36 @@ class HostSuitabilityTest implements Capabilities {
     addPort("eth1", 1);
     assertThat(deadLink("bridge", "bridge='br10'")).isEmpty();
     assertThat(deadLink("direct", "dev='eth1'")).isEmpty();
+  }
+
+  @Test
+  void aNetworkEndsAtItsHostIfItsBridgeHasNoUplink() throws IOException {
+    addPort("vnet0", 1);
+    write("sys/class/net/vnet0/tun_flags", "0x1002\n");
+    Files.createDirectories(root.resolve("sys/class/net/virbr0/brif"));
+    String network = "<networkstatus><network><bridge name='%s'/></network></networkstatus>";
+    write("run/libvirt/network/backend.xml", network.formatted("br10"));
+    write("run/libvirt/network/default.xml", network.formatted("virbr0"));
+    List<Need> needs =
+        List.of(
+            new Need(Kind.NETWORK, "backend"),
+            new Need(Kind.NETWORK, "default"),
+            new Need(Kind.INTERFACE, "br10"),
+            new Need(Kind.INTERFACE, "virbr0"),
+            new Need(Kind.INTERFACE, "eth0"));
+    assertThat(new HostInventory(root).hostOnlyNetworks(needs)).containsExactly("backend", "br10");
+
+    addPort("vxlan0", 1);
+    assertThat(new HostInventory(root).hostOnlyNetworks(needs)).isEmpty();
+  }
+
+  @Test
+  void aDisplayNeedsTheAddressAtWhichItListens() throws IOException {
+    String display = "<graphics type='vnc'><listen type='address' address='%s'/></graphics>";
+    for (String anywhere : List.of("0.0.0.0", "::", "127.0.1.1", "localhost")) {
+      assertThat(device(display.formatted(anywhere))).isEmpty();
+    }
+    assertThat(device(display.formatted("2001:db8::77"))).contains("no address of that host");
   }
 
   @Test

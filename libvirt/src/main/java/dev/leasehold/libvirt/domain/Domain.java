@@ -88,6 +88,8 @@ public record Domain(
     REQUIRED_MEDIUM,
     /** A program in the running guest has opened the channel of QEMU's guest agent. */
     CONNECTED_AGENT,
+    /** A display of the guest has a port that libvirt is not free to choose. */
+    FIXED_PORT,
     /** A block copy or an active commit is under way. */
     MIRROR
   }
@@ -280,6 +282,7 @@ public record Domain(
               .all("devices", "channel", "target")
               .filter(it -> it.is("name", "org.qemu.guest_agent.0"))
               .anyMatch(it -> it.is("state", "connected"));
+      case FIXED_PORT -> !new DomainXml(domain).fixedPorts().isEmpty();
       case MIRROR -> domain.has("devices", "disk", "mirror");
     };
   }

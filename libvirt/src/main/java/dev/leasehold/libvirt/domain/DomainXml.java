@@ -264,6 +264,25 @@ public final class DomainXml {
     return isChosen ? plain.withoutAttributes("address", "socket") : plain;
   }
 
+  /**
+   * Returns a text that is the same for all runs by one definition, on any host. It leaves out what
+   * a guest, a snapshot or a host changes: the balloon, the state of channels, the images behind
+   * the drives, and a CPU model that libvirt has expanded.
+   */
+  public String lastingParts() {
+    XmlElement plain = withoutAllocations().withoutImpliedParts().root;
+    return new DomainXml(plain)
+        .changingDevices("disk", disk -> disk.without(it -> !it.name().equals("driver")))
+        .changingDevices(
+            "channel", it -> it.changing("target", to -> to.withoutAttributes("state")))
+        .root
+        .without("name", "title", "description", "metadata", "genid", "currentMemory")
+        .changing(
+            "cpu",
+            cpu -> cpu.without(it -> cpu.is("check", "full") && CPU_MODEL.contains(it.name())))
+        .toXml();
+  }
+
   /** The TCP ports of the displays that libvirt is not free to choose. */
   public List<Long> fixedPorts() {
     return root.all("devices", "graphics")

@@ -41,6 +41,8 @@ public record HostNeeds(
     PROGRAM,
     /** A free TCP port, for a display. */
     PORT,
+    /** An IP address of the host, at which a display listens. */
+    ADDRESS,
     /** The processor with this number, to which the guest is pinned. */
     PROCESSOR,
     /** The NUMA node with this number. */
@@ -111,6 +113,9 @@ public record HostNeeds(
             each(Kind.POOL, named(parts, "source").map(source -> source.attribute("pool"))),
             each(Kind.PROGRAM, Domain.emulatedTpms(domain).map(_ -> "swtpm")),
             each(Kind.PORT, domain.all("devices", "graphics").flatMap(DomainXml::fixedPortsOf)),
+            each(
+                Kind.ADDRESS,
+                domain.all("devices", "graphics", "listen").map(it -> it.attribute("address"))),
             highest(
                 Kind.PROCESSOR,
                 Stream.concat(domain.all("vcpu"), domain.childrenOf("cputune")),

@@ -204,10 +204,20 @@ public final class LibvirtFiles {
    * @param networks libvirt's directory of active networks
    */
   public static Optional<String> hostBridgeOf(Path networks, String name) {
+    return bridgeOf(networks, name, it -> it.attributeOf("forward", "mode").equals("bridge"));
+  }
+
+  /** The bridge of an active network, whether libvirt has made it or not. */
+  public static Optional<String> bridgeOf(Path networks, String name) {
+    return bridgeOf(networks, name, _ -> true);
+  }
+
+  private static Optional<String> bridgeOf(
+      Path networks, String name, Predicate<XmlElement> isWanted) {
     return read(networks, name)
         .flatMap(XmlElement::parse)
         .map(root -> root.first("network").orElse(root))
-        .filter(network -> network.all("forward").anyMatch(it -> it.is("mode", "bridge")))
+        .filter(isWanted)
         .flatMap(network -> network.first("bridge"))
         .map(bridge -> bridge.attribute("name"));
   }

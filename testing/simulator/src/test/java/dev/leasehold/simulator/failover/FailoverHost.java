@@ -25,6 +25,7 @@ final class FailoverHost {
   private final long memory;
   private final HostFiles files;
   private final LocalDisk notes = new LocalDisk();
+  private final LocalDisk refusals = new LocalDisk();
   private final LocalDisk seenRecords = new LocalDisk();
   private final List<DaemonEvent> events = new ArrayList<>();
   private final Duration clockError;
@@ -153,6 +154,10 @@ final class FailoverHost {
   }
 
   /** The controllers' notes on the host's own disk. */
+  LocalDisk refusals() {
+    return refusals;
+  }
+
   LocalDisk notes() {
     return notes;
   }

@@ -477,6 +477,8 @@ public final class Scenario implements World.Driver {
       case "libvirt hangs" -> faults.get().add(SimLibvirt.Fault.HANGS);
       case "libvirt forgets why guests end" -> faults.get().add(SimLibvirt.Fault.FORGETS);
       case "libvirt refuses starts" -> faults.get().add(SimLibvirt.Fault.REFUSES_STARTS);
+      case "libvirt refuses definitions" -> faults.get().add(SimLibvirt.Fault.REFUSES_DEFINITIONS);
+      case "libvirt lacks ports" -> faults.get().add(SimLibvirt.Fault.LACKS_PORTS);
       case "gets another host id" -> host.takeAnotherHostId();
       case "libvirt fails starts late" -> faults.get().add(SimLibvirt.Fault.FAILS_STARTS_LATE);
       case "libvirt fails starts" -> faults.get().add(SimLibvirt.Fault.FAILS_STARTS);

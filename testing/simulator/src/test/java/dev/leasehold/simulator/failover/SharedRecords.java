@@ -4,6 +4,7 @@ package dev.leasehold.simulator.failover;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.Records;
+import dev.leasehold.ha.host.RememberedRefusals;
 import dev.leasehold.ha.record.Bulletin;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestArchive;
@@ -301,13 +302,27 @@ final class SharedRecords implements GuestRecords {
   }
 
   /** Publishes that this host has checked all guests that it knows, and has no veto. */
-  void offer(Member me, MemoryCapacity room, List<Integer> agents, Bulletin bulletin)
+  void offer(
+      Member me,
+      MemoryCapacity room,
+      List<Integer> agents,
+      Bulletin bulletin,
+      RememberedRefusals refusals)
       throws IOException {
     Optional<FailoverObstacle> doubt =
         Optional.of(FailoverObstacle.of("the bridge or interface br7 is missing").asDoubt())
             .filter(_ -> host.traits().contains(FailoverHost.Trait.DOUBTS));
-    Verdicts verdicts =
-        Verdicts.of(records().stream().map(it -> Verdicts.StartVerdict.on(it, doubt)).toList());
+    List<Verdicts.StartVerdict> found = new ArrayList<>();
+    for (GuestRecord guest : records()) {
+      Optional<FailoverObstacle> obstacle = doubt;
+      if (guest.run().machine().equals(host.machine())) {
+        refusals.noteOwnRun(guest);
+      } else if (host.refusals().read(guest.uuid().toString()).isPresent()) {
+        obstacle = store.kept(guest.uuid()).flatMap(it -> refusals.orRefusal(doubt, it));
+      }
+      found.add(Verdicts.StartVerdict.on(guest, obstacle));
+    }
+    Verdicts verdicts = Verdicts.of(found);
     Offer offer =
         new Offer(
             host.machine(),

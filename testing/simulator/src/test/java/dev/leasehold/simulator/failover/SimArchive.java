@@ -31,7 +31,8 @@ record SimArchive(
     }
     Function<String, Optional<SimDefinition>> definition =
         key -> text(archive, key).map(it -> SimDefinition.parse(it, world));
-    return new SimArchive(definition.apply("running"), definition.apply("defined"), firmware);
+    return new SimArchive(
+        definition.apply(GuestArchive.RUNNING), definition.apply(GuestArchive.DEFINED), firmware);
   }
 
   private static Optional<String> text(GuestArchive archive, String part) {
@@ -44,8 +45,8 @@ record SimArchive(
 
   GuestArchive packed() {
     Map<String, InputStream> parts = new TreeMap<>();
-    running.ifPresent(it -> parts.put("running", streamOf(it.text())));
-    defined.ifPresent(it -> parts.put("defined", streamOf(it.text())));
+    running.ifPresent(it -> parts.put(GuestArchive.RUNNING, streamOf(it.text())));
+    defined.ifPresent(it -> parts.put(GuestArchive.DEFINED, streamOf(it.text())));
     firmware.forEach((kind, value) -> parts.put(kind.part(), streamOf(value.toString())));
     try {
       return GuestArchive.of(parts);

@@ -14,6 +14,7 @@ import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.ha.control.DelayedAutostart;
 import dev.leasehold.ha.control.GuestScheduler;
+import dev.leasehold.ha.host.RememberedRefusals;
 import dev.leasehold.ha.ports.GuestEvent;
 import dev.leasehold.ha.ports.GuestNotes;
 import dev.leasehold.ha.ports.Ports;
@@ -33,6 +34,7 @@ import dev.leasehold.simulator.host.SimProcess;
 import dev.leasehold.simulator.kernel.Dice;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashSet;
@@ -57,6 +59,7 @@ final class SimControllers implements Ports.DaemonPort {
   private final GuestScheduler scheduler;
   private final DelayedAutostart autostart;
   private final SimAlarms alarms;
+  private final RememberedRefusals refusals;
   private final Set<SimProcess> claims = new HashSet<>();
   private boolean hasEnded;
   private long offerAt;
@@ -73,6 +76,11 @@ final class SimControllers implements Ports.DaemonPort {
     this.daemon = daemon;
     this.host = daemon.host();
     this.records = new SharedRecords(world, daemon, storage, dice, () -> hasEnded);
+    this.refusals =
+        new RememberedRefusals(
+            new LocalDisk.UntilEnd(host.refusals(), () -> hasEnded),
+            definition -> new String(definition, StandardCharsets.UTF_8),
+            line -> log(System.Logger.Level.WARNING, line));
     LocalDisk jobs = new LocalDisk.UntilEnd(daemon.jobs(), () -> hasEnded);
     Ports ports =
         new Ports(
@@ -193,7 +201,8 @@ final class SimControllers implements Ports.DaemonPort {
       MemoryCapacity room =
           MemoryCapacity.of(world.settings().restarts(), host.memory(), scheduler.committedMemory())
               .withUnrecorded(scheduler.unrecordedMemory());
-      records.offer(me.get(), room, agents, new Bulletin(published, PublishedGuests.NONE));
+      records.offer(
+          me.get(), room, agents, new Bulletin(published, PublishedGuests.NONE), refusals);
       offerAt = world.scheduler().now() + OFFER;
       offeredAs = me;
     }
@@ -212,6 +221,12 @@ final class SimControllers implements Ports.DaemonPort {
   }
 
   // ---- the port ----
+
+  @Override
+  public void rememberRefusal(UUID guest, byte[] definition, String objection) {
+    refusals.remember(guest, definition, objection, host.now());
+    offerSoon();
+  }
 
   @Override
   public boolean hasWatchdog() {

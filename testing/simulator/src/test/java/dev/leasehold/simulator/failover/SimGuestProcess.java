@@ -45,6 +45,11 @@ record SimGuestProcess(
         qemu.hasConnectedAgent());
   }
 
+  @Override
+  public boolean hasFixedPort() {
+    return qemu.guest().has(Vm.Trait.FIXED_PORT);
+  }
+
   private HostFiles files() {
     return qemu.host().files();
   }

@@ -59,6 +59,10 @@ import java.util.function.Consumer;
 final class SimLibvirt implements LocalProcesses, GuestStarts {
   static final CreatePolicy CREATION = CreatePolicy.DEFAULT;
 
+  static final String LASTING_REFUSAL =
+      "internal error: qemu unexpectedly closed the monitor: qemu-system-x86_64: -vnc 127.0.0.1:0:"
+          + " could not read keymap file: 'xx'";
+
   /** For how long the destination of a migration waits for the leases of its source. */
   private static final Duration HANDOVER = Duration.ofSeconds(30);
 
@@ -90,6 +94,10 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     /** libvirt has forgotten why processes have ended. */
     FORGETS,
     REFUSES_STARTS,
+    /** QEMU rejects each definition, for a cause that the failover check does not foretell. */
+    REFUSES_DEFINITIONS,
+    /** Another guest has the fixed port of each display. */
+    LACKS_PORTS,
     /** A start fails after it has got its leases, because QEMU cannot be executed. */
     FAILS_STARTS,
     /** A start fails after it has got its leases, and after the guest's record was replaced. */
@@ -817,6 +825,9 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     try {
       if (faults.contains(Fault.REFUSES_STARTS)) {
         throw new IOException("network lan is not active");
+      }
+      if (faults.contains(Fault.REFUSES_DEFINITIONS)) {
+        throw new IOException(LASTING_REFUSAL);
       }
       start(definition, how, needsRoom);
     } catch (IOException | LeaseException e) {

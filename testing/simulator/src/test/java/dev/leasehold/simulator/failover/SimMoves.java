@@ -173,7 +173,16 @@ final class SimMoves implements GuestMoves {
       throws LibvirtException {
     world.guest(guest.uuid()).leaves(host);
     reach(Step.PREPARATION, guest.uuid());
-    return () -> {
+    return takenPorts -> {
+      Set<SimLibvirt.Fault> faults = at(other).libvirt().faults();
+      if (faults.contains(SimLibvirt.Fault.REFUSES_DEFINITIONS)) {
+        throw LibvirtException.refused(SimLibvirt.LASTING_REFUSAL);
+      }
+      if (faults.contains(SimLibvirt.Fault.LACKS_PORTS)
+          && world.guest(guest.uuid()).has(Vm.Trait.FIXED_PORT)
+          && !takenPorts.contains(5900L)) {
+        throw LibvirtException.refused("internal error: Failed to reserve port 5900");
+      }
       Transfer transfer = new Transfer(process(guest.uuid()), at(other));
       daemon.spawn("migration", transfer::run);
       return transfer;

@@ -81,6 +81,8 @@ final class Vm {
   enum Trait {
     LOCAL_DISK,
     UNMIGRATABLE,
+    /** The guest's display has the port 5900. */
+    FIXED_PORT,
     /** The paths in the guest's definition no longer lead to the images that it has open. */
     REPLACED_IMAGE,
     CHECKPOINT,
