@@ -13,6 +13,7 @@ import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.ha.host.GuestChecker;
 import dev.leasehold.ha.host.LocalCheck;
 import dev.leasehold.ha.host.OldDefinitions;
+import dev.leasehold.ha.host.RememberedRefusals;
 import dev.leasehold.ha.host.SystemDisk;
 import dev.leasehold.ha.placement.FailoverFacts;
 import dev.leasehold.ha.placement.FailoverWarnings;
@@ -76,7 +77,8 @@ final class FailoverOutlook {
       GuestStore store,
       Ports ports,
       Records hostRecords,
-      Libvirt libvirt) {
+      Libvirt libvirt,
+      RememberedRefusals refusals) {
     this.context = context;
     this.store = store;
     this.hostRecords = hostRecords;
@@ -90,6 +92,7 @@ final class FailoverOutlook {
             machine,
             libvirt,
             ports.requesting().jobs(),
+            refusals,
             context.clock()::bootNanos);
     this.checker = new GuestChecker(local);
     this.forecastDue = context.clock().bootNanos();

@@ -44,6 +44,7 @@ public final class LocalCheck implements GuestChecker.CheckPort {
   private final LongSupplier nanos;
   private final Hypervisor libvirt;
   private final CpuComparison cpus;
+  private final RememberedRefusals refusals;
   private final HostInventory firstInventory = new HostInventory();
   private final Examinations examinations = new Examinations();
 
@@ -63,12 +64,14 @@ public final class LocalCheck implements GuestChecker.CheckPort {
       String machine,
       Capabilities libvirt,
       Records runtime,
+      RememberedRefusals refusals,
       LongSupplier nanos) {
     this.store = store;
     this.watch = watch;
     this.machine = machine;
     this.leases = Path.of(config.diskLeaseDir());
     this.nanos = nanos;
+    this.refusals = refusals;
     this.libvirt = new Hypervisor(libvirt, nanos);
     this.cpus = new CpuComparison(this.libvirt, runtime, nanos);
   }
@@ -111,9 +114,11 @@ public final class LocalCheck implements GuestChecker.CheckPort {
   }
 
   private Examination ofOwnGuest(RecordWithArchive guest) throws IOException {
+    refusals.noteOwnRun(guest.record());
     StartVerdict own = OwnGuestCheck.of(guest, filesOf(guest.record()), Mounts.own(), inventory());
     List<HostNeeds.Need> needs = needsOfRun(guest).map(HostNeeds::needs).orElse(List.of());
-    return host -> own.withDeadLink(host.deadLink(needs));
+    return host ->
+        own.withDeadLink(host.deadLink(needs)).withHostOnlyNetworks(host.hostOnlyNetworks(needs));
   }
 
   private static Optional<HostNeeds> needsOfRun(RecordWithArchive guest) throws IOException {
@@ -150,7 +155,8 @@ public final class LocalCheck implements GuestChecker.CheckPort {
     return host ->
         (check.isArriving(host)
                 ? StartVerdict.arriving(record)
-                : StartVerdict.on(record, check.forecast(host, libvirt, ofVolumes)))
+                : StartVerdict.on(
+                    record, refusals.orRefusal(check.forecast(host, libvirt, ofVolumes), guest)))
             .ejecting(ejects)
             .withLiveObstacle(running.flatMap(it -> cpus.obstacle(record, it)))
             .withDeadLink(check.deadLink(host));
