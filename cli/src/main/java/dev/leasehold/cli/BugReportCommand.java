@@ -82,6 +82,7 @@ final class BugReportCommand extends Subcommand {
       List.of(
           // The daemon logs the last line that a failed command has printed.
           Pattern.compile("((?:fence|notify)_command\\b.*? failed[^:\\n]*: )[^\\n]*"),
+          Pattern.compile("(a notification has failed: )[^\\n]*"),
           Pattern.compile("(://[^\\s/:@]*:)[^\\s/]+(?=@)"),
           Pattern.compile("(?i)((?:pass(?:word|wd)?|secret|token)=)[^\\s,&\"]+"));
 

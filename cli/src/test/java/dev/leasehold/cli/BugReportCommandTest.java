@@ -44,6 +44,7 @@ class BugReportCommandTest {
     String text =
         """
         fence_command for host kvm2 failed: exit code 1, login hunter2 failed: denied
+        a notification has failed: notify_command: exit code 1, hunter2
         qemu+libssh://root:hunter2@kvm2/system
         mon:/ /srv ceph rw,secret=hunter2,acl
         """;
@@ -52,6 +53,7 @@ class BugReportCommandTest {
         .isEqualTo(
             """
             fence_command for host kvm2 failed: (omitted)
+            a notification has failed: (omitted)
             qemu+libssh://root:(omitted)@kvm2/system
             mon:/ /srv ceph rw,secret=(omitted),acl
             """);

@@ -112,7 +112,7 @@ class ShareWriterTest {
     host.until("leasehold test-notify || journalctl -u leasehold | grep hunter2");
 
     assertThat(host.ok("leasehold bug-report"))
-        .contains("disk_lease_dir = ", "reboot_wait", "nobody was told of an event: (omitted)")
+        .contains("disk_lease_dir = ", "reboot_wait", "a notification has failed: (omitted)")
         .doesNotContain("hunter2");
   }
 
