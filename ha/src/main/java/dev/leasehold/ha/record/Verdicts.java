@@ -216,6 +216,7 @@ public final class Verdicts {
         liveObstacles,
         hugePages,
         deadLinks,
+        hostOnlyNetworks,
         ejecting.clone(),
         arriving.clone(),
         found);

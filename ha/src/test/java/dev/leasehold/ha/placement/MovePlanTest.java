@@ -51,6 +51,7 @@ class MovePlanTest {
   private final Set<Integer> unplugged = new HashSet<>();
 
   private final Map<Integer, HostCpu> cpus = new HashMap<>();
+
   /** The hosts to which a guest cannot migrate, although they could start it, as GUEST>HOST. */
   private final Set<String> onlyCold = new HashSet<>();
 
