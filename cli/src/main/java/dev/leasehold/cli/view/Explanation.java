@@ -19,7 +19,7 @@ record Explanation(
     WhyAnswer verdict, List<WhyJson.Lease> leases, boolean isInUse, Optional<Failure> doubt) {
 
   /** Adds to a verdict what the subject's leases say of its use. */
-  static Explanation of(WhyAnswer verdict, Subject subject, View view) {
+  static Explanation of(WhyAnswer verdict, WhySubject subject, View view) {
     List<LeaseLine> leases = subject.leases(view);
     return new Explanation(
         verdict,
@@ -46,7 +46,7 @@ record Explanation(
   }
 
   private static Optional<Failure> doubtOfLeases(
-      Subject subject, List<LeaseLine> leases, View view) {
+      WhySubject subject, List<LeaseLine> leases, View view) {
     List<LeaseState> states = leases.stream().map(view::state).toList();
     if (states.contains(LeaseState.DAMAGED)) {
       return because(ExitCode.BAD_DATA, "a lease file cannot be used");
@@ -66,7 +66,7 @@ record Explanation(
   }
 
   /** A guest may write without a lease, which only the daemon knows. */
-  private static Optional<Failure> doubtOfHost(WhyAnswer verdict, Subject subject, View view) {
+  private static Optional<Failure> doubtOfHost(WhyAnswer verdict, WhySubject subject, View view) {
     if (view.report().daemon().whyMute().isPresent()) {
       return because(
           ExitCode.LEASE_BUSY,

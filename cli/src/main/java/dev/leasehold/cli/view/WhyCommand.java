@@ -81,7 +81,7 @@ public final class WhyCommand extends Subcommand {
   @Option(names = "--json", description = JSON_HELP)
   boolean json;
 
-  @Parameters(index = "0", paramLabel = Subject.OPERAND)
+  @Parameters(index = "0", paramLabel = WhySubject.OPERAND)
   String operand = "";
 
   @Override
@@ -120,10 +120,10 @@ public final class WhyCommand extends Subcommand {
    * leases in another directory.
    */
   private Explanation explainOperand(Terminal terminal) throws Failure {
-    List<Subject> subjects = Subject.all(operand, leaseDir);
+    List<WhySubject> subjects = WhySubject.all(operand, leaseDir);
     List<Explanation> unused = new ArrayList<>();
     List<Failure> doubts = new ArrayList<>();
-    for (Subject subject : subjects.subList(0, subjects.size() - 1)) {
+    for (WhySubject subject : subjects.subList(0, subjects.size() - 1)) {
       try {
         Explanation answer = explain(subject, terminal);
         if (answer.isInUse()) {
@@ -148,7 +148,7 @@ public final class WhyCommand extends Subcommand {
         .orDoubt(doubts.stream().findFirst());
   }
 
-  private Explanation explain(Subject subject, Terminal terminal) throws Failure {
+  private Explanation explain(WhySubject subject, Terminal terminal) throws Failure {
     Optional<Explanation> local = subject.local();
     if (local.isPresent()) {
       return local.get();
@@ -204,19 +204,19 @@ public final class WhyCommand extends Subcommand {
     return ProblemText.lines(all.stream().filter(counts).toList()).stream().findFirst();
   }
 
-  private static WhyAnswer here(Subject subject, View view) {
+  private static WhyAnswer here(WhySubject subject, View view) {
     return hostProblem(subject.operand(), view.report().problems())
         .map(WhyAnswer::of)
         .orElseGet(() -> WhyAnswer.ok(view.report().usage().words(), ""));
   }
 
-  private static Optional<WhyAnswer> down(Subject subject, View view, Instant now) {
+  private static Optional<WhyAnswer> down(WhySubject subject, View view, Instant now) {
     return view.report()
         .report()
         .flatMap(report -> DownGuest.explain(report, subject.operand(), now));
   }
 
-  private WhyAnswer verdictOn(Subject subject, View view) throws Failure {
+  private WhyAnswer verdictOn(WhySubject subject, View view) throws Failure {
     if (view.store().hangs()) {
       return inOutage(subject, view);
     }
@@ -244,7 +244,7 @@ public final class WhyCommand extends Subcommand {
    * Answers without the storage. The daemon still knows its own leases, and on which host each
    * guest was last.
    */
-  private static WhyAnswer inOutage(Subject subject, View view) {
+  private static WhyAnswer inOutage(WhySubject subject, View view) {
     String then =
         view.recordedGuests()
             .lastHost(subject.operand())
@@ -258,8 +258,8 @@ public final class WhyCommand extends Subcommand {
     return ofHost.isOk() ? WhyAnswer.worstFirst(known) : ofHost.and(known);
   }
 
-  /** A line for each of the chosen {@linkplain Subject#users users} of the subject's disks. */
-  private static List<WhyAnswer> uses(Subject subject, View view, Predicate<Holding> which) {
+  /** A line for each of the chosen {@linkplain WhySubject#users users} of the subject's disks. */
+  private static List<WhyAnswer> uses(WhySubject subject, View view, Predicate<Holding> which) {
     List<WhyAnswer> lines = new ArrayList<>();
     for (LeaseLine lease : subject.leases(view)) {
       String disk = "disk " + Printable.line(lease.title());
@@ -279,7 +279,7 @@ public final class WhyCommand extends Subcommand {
    *
    * @throws Failure unless this host knows something of that guest, or is in trouble itself
    */
-  private static WhyAnswer unknown(Subject subject, View view) throws Failure {
+  private static WhyAnswer unknown(WhySubject subject, View view) throws Failure {
     WhyAnswer known = ofHost(subject, view);
     Instant now = HostPorts.clock().wallTime();
     if (down(subject, view, now).isPresent()) {
@@ -310,8 +310,8 @@ public final class WhyCommand extends Subcommand {
   }
 
   /** The verdict: the most important reason, followed by the others. */
-  private static WhyAnswer of(Subject subject, List<LeaseLine> leases, boolean isGuest, View view)
-      throws Failure {
+  private static WhyAnswer of(
+      WhySubject subject, List<LeaseLine> leases, boolean isGuest, View view) throws Failure {
     Instant now = HostPorts.clock().wallTime();
     Optional<WhyAnswer> down = down(subject, view, now);
     Optional<Holding> running =
@@ -384,7 +384,7 @@ public final class WhyCommand extends Subcommand {
         .ifPresent(reasons::addFirst);
     refusal.ifPresent(reasons::addFirst);
     Optional<WhyAnswer> stopped = stopped(subject, view, leases, now);
-    String lastHost = Subject.lastHost(lastRun, now);
+    String lastHost = WhySubject.lastHost(lastRun, now);
     if (!reasons.isEmpty()) {
       if (!lastHost.isEmpty() && down.isEmpty() && uses(subject, view, _ -> true).isEmpty()) {
         reasons.add(WhyAnswer.ok(subject.guest() + " holds no lease" + lastHost, ""));
@@ -407,7 +407,8 @@ public final class WhyCommand extends Subcommand {
   }
 
   /** A verdict for each disk that has or may have a file lock although nobody holds its lease. */
-  private static List<WhyAnswer> foreignLocks(Subject subject, List<LeaseLine> leases, View view) {
+  private static List<WhyAnswer> foreignLocks(
+      WhySubject subject, List<LeaseLine> leases, View view) {
     List<String> held =
         leases.stream()
             .filter(it -> it.fault().isPresent() || !view.holders(it).isEmpty())
@@ -460,7 +461,7 @@ public final class WhyCommand extends Subcommand {
   }
 
   /** The verdict from what is known without reading the lease directory. */
-  private static WhyAnswer ofHost(Subject subject, View view) {
+  private static WhyAnswer ofHost(WhySubject subject, View view) {
     Instant now = HostPorts.clock().wallTime();
     WhyAnswer here = here(subject, view);
     Optional<WhyAnswer> stopped = stopped(subject, view, List.of(), now);
@@ -479,7 +480,7 @@ public final class WhyCommand extends Subcommand {
    * @param leases all leases that the guest ever had, as far as they can be read
    */
   private static Optional<WhyAnswer> stopped(
-      Subject subject, View view, List<LeaseLine> leases, Instant now) {
+      WhySubject subject, View view, List<LeaseLine> leases, Instant now) {
     if (view.report().guestsHere().contains(subject.operand())) {
       return Optional.empty();
     }
@@ -497,7 +498,7 @@ public final class WhyCommand extends Subcommand {
         .anyMatch(note -> note.acquiredAt() >= loss.at().getEpochSecond());
   }
 
-  private static WhyAnswer stopped(Subject subject, View view, Loss loss, Instant now) {
+  private static WhyAnswer stopped(WhySubject subject, View view, Loss loss, Instant now) {
     String since = ClockTime.of(loss.at(), now) + ": " + loss.why();
     String guest = subject.guest();
     return switch (loss.outcome()) {
@@ -513,7 +514,7 @@ public final class WhyCommand extends Subcommand {
     };
   }
 
-  private static String start(Subject guest, View view) {
+  private static String start(WhySubject guest, View view) {
     String name = guest.operand();
     return start(name, guest.isDefinedGuest(), view.recordedGuests().isKnown(name));
   }

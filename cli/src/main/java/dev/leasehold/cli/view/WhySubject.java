@@ -62,7 +62,7 @@ import java.util.stream.Stream;
  * @param lease the name of the lease, if the operand is a disk or a lease file
  * @param disk the absolute path, if the operand may be a disk
  */
-record Subject(LeaseDirectory directory, String operand, String lease, Optional<String> disk) {
+record WhySubject(LeaseDirectory directory, String operand, String lease, Optional<String> disk) {
   static final String OPERAND = "DISK|GUEST";
 
   /**
@@ -76,7 +76,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
    * several names. A path in a lease directory that has a lease's name is that lease, and any other
    * path is a disk.
    */
-  static List<Subject> all(String operand, Optional<String> leaseDir) throws Failure {
+  static List<WhySubject> all(String operand, Optional<String> leaseDir) throws Failure {
     LeaseDirectory named = LeaseDirectories.toInspect(leaseDir, DaemonInquiry::uses);
     if (NetworkDisks.is(operand)) {
       return List.of(ofDisk(named, operand, NetworkDisks.ofTyped(operand)));
@@ -89,11 +89,11 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     if (LeaseName.is(file)
         && ((!named.isDefault() && named.path().equals(directory))
             || in(directory, named).store().hasLockspace())) {
-      return List.of(new Subject(in(directory, named), operand, file, Optional.empty()));
+      return List.of(new WhySubject(in(directory, named), operand, file, Optional.empty()));
     }
     Optional<String> target = TimedFileAccess.call(() -> Disk.fileAt(path), Optional.empty());
     Disk disk = new Disk(path, DiskMode.EXCLUSIVE, target);
-    List<Subject> all = new ArrayList<>();
+    List<WhySubject> all = new ArrayList<>();
     for (RunRecord run : LocalRuns.HERE.all()) {
       LeaseDirectory its =
           run.isLocal() ? LeaseDirectories.none() : in(run.leaseDirectory(), named);
@@ -116,8 +116,8 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     return View.of(Reports.of(directory), Detail.QUERY, query, terminal);
   }
 
-  private static Subject ofDisk(LeaseDirectory directory, String operand, String disk) {
-    return new Subject(directory, operand, Disk.leaseName(disk), Optional.of(disk));
+  private static WhySubject ofDisk(LeaseDirectory directory, String operand, String disk) {
+    return new WhySubject(directory, operand, Disk.leaseName(disk), Optional.of(disk));
   }
 
   private static LeaseDirectory in(String path, LeaseDirectory named) {
