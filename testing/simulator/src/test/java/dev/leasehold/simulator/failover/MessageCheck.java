@@ -3,6 +3,7 @@ package dev.leasehold.simulator.failover;
 
 import dev.leasehold.daemon.events.Messenger;
 import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.PublishedAlarms.Message;
 import dev.leasehold.ha.record.PublishedAlarms.Restart;
 import dev.leasehold.lease.Member;
@@ -17,6 +18,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -71,6 +73,7 @@ final class MessageCheck {
   private final Map<Member, NavigableMap<Long, Long>> heartbeats = new HashMap<>();
 
   private final Map<String, Messenger.Sent> lastOfIncident = new TreeMap<>();
+  private final Map<Messenger.Sent, FailoverHost> senders = new IdentityHashMap<>();
   private final List<String> mail = new ArrayList<>();
 
   MessageCheck(World world) {
@@ -174,8 +177,7 @@ final class MessageCheck {
         .findAny();
   }
 
-  /*   * Whether all hosts have had the time to read of a run. Only its record tells them of it.
-   */
+  /** Whether all hosts have had the time to read of a run. Only its record tells them of it. */
   private boolean isRecorded(Run run) {
     return recordedAt.getOrDefault(run, Long.MAX_VALUE) < lately();
   }
@@ -201,7 +203,9 @@ final class MessageCheck {
       check(speaker, absent);
     } else if (incident instanceof Incident.GuestDown down) {
       require(
-          steadyRun(down.guest(), lately()).filter(this::isRecorded).isEmpty(),
+          steadyRun(down.guest(), lately())
+              .filter(it -> isRecorded(it) && !hasMissedRenewal(it.qemu().host(), lately()))
+              .isEmpty(),
           "false-down",
           speaker,
           down.summary());
@@ -338,6 +342,7 @@ final class MessageCheck {
 
   void deliver(FailoverHost sender, Messenger.Sent sent) {
     Message message = sent.message();
+    senders.put(sent, sender);
     lastOfIncident.merge(
         message.id(), sent, (old, _) -> old.message().serial() > message.serial() ? old : sent);
     String level = message.isEnd() ? "ok" : message.cause().isAlarming() ? "error" : "warning";
@@ -368,14 +373,14 @@ final class MessageCheck {
         return Optional.of("the death of " + host);
       }
       if (!host.isPermanentlyDead()
-          && isOpen(Incidents.ofHost(host.toString()))
+          && awaitsEnd(Incidents.ofHost(host.toString()))
           && world.guests().stream().noneMatch(Vm::isDown)) {
         return Optional.of("the return of " + host);
       }
     }
     for (Vm guest : world.guests()) {
       boolean isOpen = isOpen(Incidents.ofGuest(guest.toString()));
-      if (isOpen && guest.isRecordedAsRunning()) {
+      if (awaitsEnd(Incidents.ofGuest(guest.toString())) && guest.isRecordedAsRunning()) {
         return Optional.of("the start of " + guest);
       }
       if (!isOpen
@@ -385,6 +390,18 @@ final class MessageCheck {
       }
     }
     return Optional.empty();
+  }
+
+  /** No host can know of a message whose sender has died for good before it was on the storage. */
+  private boolean awaitsEnd(String id) {
+    if (!isOpen(id)) {
+      return false;
+    }
+    Messenger.Sent last = lastOfIncident.get(id);
+    return !senders.get(last).isPermanentlyDead()
+        || world.records().run(GuestStore::offers).stream()
+            .flatMap(it -> it.bulletin().alarms().messages().stream())
+            .anyMatch(it -> it.id().equals(id) && it.serial() >= last.message().serial());
   }
 
   private boolean isOpen(String id) {
