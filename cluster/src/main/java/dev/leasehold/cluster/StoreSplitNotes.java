@@ -56,7 +56,7 @@ public final class StoreSplitNotes implements SplitNotes {
                 item.get("generation", Long::parseUnsignedLong),
                 item.get("timestamp", Long::parseUnsignedLong)));
       }
-      return records;
+      return Set.copyOf(records);
     } catch (IOException e) {
       return Set.of(); // A split is detected again, if the other host still answers.
     }

@@ -89,7 +89,7 @@ final class FirewallPart {
         }
       }
     }
-    return rules;
+    return List.copyOf(rules);
   }
 
   /** No rule is added if an incoming rule names the port already, even one that denies it. */

@@ -84,10 +84,8 @@ final class LockspaceReader {
     int length = area.geometry().alignSize();
     Block block = area.store().block(length);
     long started = clock.bootNanos();
-    switch (area.store().read(area.offset(), block, timeout)) {
-      case Outcome.Done done -> {
-        return new AreaRead(block, started, clock.bootNanos());
-      }
+    return switch (area.store().read(area.offset(), block, timeout)) {
+      case Outcome.Done done -> new AreaRead(block, started, clock.bootNanos());
       case Outcome.Failed failed -> {
         block.close();
         throw area.failed(failed);
@@ -96,7 +94,7 @@ final class LockspaceReader {
         late = Optional.of(new Late(block, unknown.late(), started));
         throw area.timedOut("read", 0, length);
       }
-    }
+    };
   }
 
   /** Forgets a late read; the store takes its memory back when it completes. */

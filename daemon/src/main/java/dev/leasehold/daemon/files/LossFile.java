@@ -38,7 +38,7 @@ public final class LossFile {
       for (Fields loss : directory.read(FILE, KIND).orElseGet(Fields::new).items("loss")) {
         losses.add(loss(loss));
       }
-      return losses;
+      return List.copyOf(losses);
     } catch (IOException | IllegalArgumentException e) {
       return List.of(); // the record is damaged, or this user may not read it
     }

@@ -196,7 +196,7 @@ public final class LostJournal {
               .forEach(holder -> held.add(new OwnLease(member, lease, holder)));
         }
       }
-      return held;
+      return List.copyOf(held);
     } catch (Failure e) {
       throw new IOException(e.message(), e);
     } catch (StorageException e) {

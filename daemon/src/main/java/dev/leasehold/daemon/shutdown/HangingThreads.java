@@ -58,7 +58,7 @@ public final class HangingThreads {
     } catch (IOException e) {
       return Set.of(); // Without /proc, no thread is known to hang.
     }
-    return waits;
+    return Set.copyOf(waits);
   }
 
   private static Optional<Wait> waitOf(Path thread) {

@@ -110,7 +110,7 @@ record StoppedDefinition(LeaseholdConfig config, Path snapshots) {
           files.add(known.name());
           known.dataFile().ifPresent(it -> files.add(it.name()));
         }
-        return files;
+        return List.copyOf(files);
       }
       if (Objects.equals(
           SymbolicLinks.pathOf(image).getParent(), SymbolicLinks.pathOf(top).getParent())) {

@@ -189,7 +189,7 @@ public record MovePlanner(
         }
       }
     }
-    return leaving;
+    return List.copyOf(leaving);
   }
 
   /**

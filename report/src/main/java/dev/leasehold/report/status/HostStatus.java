@@ -177,7 +177,7 @@ public final class HostStatus {
     if (store.fault().isEmpty() && !scan.isComplete() && mayGuestsBeDown()) {
       found.add(ProblemKind.LEASES_UNREAD.ofStore(path));
     }
-    return found;
+    return List.copyOf(found);
   }
 
   /** Whether a problem of this host's lockspace already tells why the store was not read. */

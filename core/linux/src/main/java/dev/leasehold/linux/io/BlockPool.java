@@ -47,6 +47,7 @@ final class BlockPool {
    * @throws IllegalArgumentException unless the length is a positive multiple of {@link #UNIT} and
    *     at most {@link #MAX_LENGTH}
    */
+  @SuppressWarnings("MustBeClosedChecker") // The slab owns its arena, and closes it.
   PooledBlock lend(int length) {
     if (length <= 0 || length > MAX_LENGTH || length % UNIT != 0) {
       throw new IllegalArgumentException(

@@ -157,10 +157,10 @@ final class Conversation implements Runnable {
   }
 
   private Next sent(Answer answer, WireCommand command) throws IOException {
-    switch (answer) {
+    return switch (answer) {
       case Answer.Reply reply -> {
         send(reply);
-        return commands.isLast(command) ? farewell() : Next.LISTEN;
+        yield commands.isLast(command) ? farewell() : Next.LISTEN;
       }
       case Answer.Last(Answer.Reply reply, Runnable then) -> {
         try {
@@ -168,7 +168,7 @@ final class Conversation implements Runnable {
         } finally {
           then.run();
         }
-        return farewell();
+        yield farewell();
       }
       case Answer.Subscribed(Answer.Reply reply, EventConnections.Subscriber subscriber) -> {
         try {
@@ -177,9 +177,9 @@ final class Conversation implements Runnable {
           context.events().abandon(subscriber);
           throw e;
         }
-        return context.events().serve(client, subscriber) ? Next.LISTEN : Next.END;
+        yield context.events().serve(client, subscriber) ? Next.LISTEN : Next.END;
       }
-    }
+    };
   }
 
   private void send(Answer.Reply reply) throws IOException {
