@@ -62,9 +62,9 @@ public final class StatusProvider {
     return daemon;
   }
 
-  /** Returns the page's JSON for a client of the HTTP listener, who gets no links or actions. */
+  /** Returns the page's JSON for a client of the HTTP listener, who gets no actions or events. */
   public String pageForListener() {
-    return Json.line(current(true).forPage(guests, new PagePart(List.of(), events(), renewals())));
+    return Json.line(current(true).forPage(guests, new PagePart(List.of(), List.of(), renewals())));
   }
 
   /**

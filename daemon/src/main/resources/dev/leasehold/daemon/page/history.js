@@ -116,7 +116,7 @@ export function drawHistory(status) {
   const [shown, pages] = pager.split(
     text ? events.filter(event => `${event.host} ${event.words}`.toLowerCase().includes(text)) : nested(events));
   draw(byId("events"),
-    shown.length ? timeline(shown, status) : el("p", { class: "empty" }, "No events to show."),
+    shown.length ? timeline(shown, status) : el("p", { class: "empty" }, isAdmin() ? "No events to show." : "Only administrators see events."),
     pages,
     note(failure ?? (!clusterEvents && 'For the events of all hosts, run "leasehold events" as root.')));
 }

@@ -289,10 +289,10 @@ class HttpServiceTest {
   }
 
   @Test
-  void theDataOfThePageHasGuestsAndEvents() throws Exception {
+  void theDataOfThePageHasGuestsButNoEvents() throws Exception {
     assertThat(get("/status.json"))
         .contains("\"name\":\"web1\"", "\"protects\":false")
-        .contains("\"level\":\"info\"", "\"facts\":{\"host_id\":1,\"generation\":1}");
+        .contains("\"events\":[]");
   }
 
   @Test

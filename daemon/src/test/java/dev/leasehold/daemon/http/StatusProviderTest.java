@@ -322,12 +322,15 @@ class StatusProviderTest {
   }
 
   @Test
-  void onlyRootGetsTheHostsForActionsAndTheSocketsGroupGetsNoEvents() throws Exception {
+  void onlyRootGetsTheHostsForActionsAndTheEvents() throws Exception {
     TestHost here = join(1);
     StatusProvider daemon = here.statusProvider(Optional.of(here.readsRecordOf("web")));
-    Waiting.until("an event", TIMEOUT, () -> daemon.pageForListener().contains("lockspace_joined"));
+    Waiting.until(
+        "an event",
+        TIMEOUT,
+        () -> Json.line(daemon.pageForUser(0, true).get()).contains("lockspace_joined"));
 
-    assertThat(daemon.pageForListener()).contains("\"cluster\":[]");
+    assertThat(daemon.pageForListener()).contains("\"cluster\":[]", "\"events\":[]");
     assertThat(Json.line(daemon.pageForUser(107, true).get()))
         .contains("\"name\":\"web\"", "\"cluster\":[]", "\"events\":[]");
     assertThat(Json.line(daemon.pageForUser(0, true).get()))
