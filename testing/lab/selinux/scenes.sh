@@ -3,7 +3,7 @@
 # The scenes, in their order. Each begins with web1 on kvm1 and db2 on kvm2, and ends at its first failed command.
 # It also fails if SELinux has denied anything that concerns Leasehold, even to a domain that the policy leaves permissive.
 
-scenes=(setup start refusal migration notification failover reboot tunnel restarts missing-label sanlock-plugin removal)
+scenes=(setup start refusal migration notification failover reboot plain-stream restarts missing-label sanlock-plugin removal)
 hosts=(kvm1 kvm2)
 guests=(web1 db2) # No guest has a TPM, because the policy for swtpm is a package of its own.
 
@@ -30,7 +30,7 @@ runs_confined() { # HOST GUEST
 # A file that we create must have the label that the policy wants for its path. Otherwise a relabelling would change what works.
 has_right_labels() { # HOST
   local wrong
-  wrong=$(on "$1" 'restorecon -nvRi /usr/bin/leasehold* /{usr/lib,etc,var/lib,run}/leasehold /run/sanlock /root/.ssh /etc/{libvirt,systemd,modprobe.d}')
+  wrong=$(on "$1" 'restorecon -nvRi /usr/bin/leasehold* /{usr/lib,etc,var/lib,run}/leasehold /run/sanlock /var/lib/leasehold-migration /etc/{libvirt,systemd,modprobe.d}')
   [ -z "$wrong" ] || fail "files on $1 have wrong labels: $wrong"
 }
 
@@ -109,7 +109,8 @@ scene_refusal() { # Each host refuses a guest that runs on the other.
   undisturbed "${guests[@]}"
 }
 
-scene_migration() { # kvm1 is drained, and gets its guest back.
+scene_migration() { # kvm1 is drained, and gets its guest back. libvirt's daemon itself logs in with our key, for its tunnel.
+  refuse_root_between_hosts
   await_offers
   on kvm1 leasehold drain
   runs_confined kvm2 web1
@@ -154,11 +155,11 @@ scene_reboot() { # kvm2 is rebooted in order, and its guest starts again.
   undisturbed kvm1 web1
 }
 
-scene_tunnel() { # With the migrate_options of SECURITY.md, libvirt's daemon itself logs in with our key.
+scene_plain_stream() { # With this setting, QEMU itself sends the memory.
   local host
-  for host in "${hosts[@]}"; do
-    grep '^    migrate_options = ' "$here/../../SECURITY.md" | on $host 'cat >>/etc/leasehold/leasehold.conf && systemctl restart leasehold'
-  done
+  on kvm1 leasehold settings migration_stream plain
+  for host in "${hosts[@]}"; do await_output $host 'cat /var/lib/leasehold/cluster/settings' migration_stream=plain; done
+  on_both 'systemctl restart leasehold'
   await_offers
   on kvm1 leasehold migrate web1 kvm2
   runs_confined kvm2 web1

@@ -117,6 +117,8 @@ scene_patch_day() { # One host after the other is drained from kvm1, is rebooted
   local host guest
   # The snapshot has only the memory, because a snapshot of the disk would move the counters that the NAS watches.
   on kvm2 virsh snapshot-create-as db2 before-patch --live --memspec /var/lib/libvirt/images/db2.memory --diskspec /mnt/share/images/db2.qcow2,snapshot=no
+  refuse_root_between_hosts
+  ! on kvm1 ssh -o BatchMode=yes kvm2 true || fail 'root can still log in between the hosts'
   await_offers
   for host in kvm1 kvm2; do
     on kvm1 leasehold drain $host
@@ -137,6 +139,7 @@ scene_patch_day() { # One host after the other is drained from kvm1, is rebooted
       on kvm1 leasehold home
     fi
   done
+  on_both '! journalctl -u leasehold | grep "slower tunnel"' || fail 'AppArmor has forbidden the forwarded socket'
   prints kvm2 'virsh snapshot-current db2 --name' before-patch || fail 'db2 has lost its snapshot'
   on kvm2 virsh snapshot-delete db2 before-patch --metadata
   on kvm1 leasehold status >patched || true # The alarms are judged after the scene.

@@ -66,6 +66,11 @@ notify_command = 'echo "$(date -Iseconds)|$LEASEHOLD_LEVEL|$LEASEHOLD_EVENT|$LEA
 END
 }
 
+# Only the lab may then log in as root, through its own card.
+refuse_root_between_hosts() {
+  on_both "printf '%s\n' 'Match Address *,!10.0.0.0/16' 'PermitRootLogin no' >/etc/ssh/sshd_config.d/root.conf && systemctl reload ssh"
+}
+
 # The line is taken from the README, so that the lab tests what users copy.
 fstab_line() {
   local line

@@ -86,6 +86,7 @@ module Leasehold =
     | entry_of /host_id/ (word /auto/) e
     | entry_of /lease_identity/ (word /path|canonical|device/) e
     | entry_of /lost_lease_action/ (word /poweroff|kill/) e
+    | entry_of /migration_stream/ (word /encrypted|plain/) e
     | entry_of /restart_guests/ (word /none|chosen|autostart|all/) e
     | entry_of /watchdog/ (word /auto|wdmd|device|none/) e
     | entry_of /disk_lease_dir/ (nothing | paths) e

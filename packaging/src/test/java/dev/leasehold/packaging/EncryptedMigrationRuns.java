@@ -8,14 +8,13 @@ import dev.leasehold.testkit.NeedsRoot;
 import dev.leasehold.testkit.TestScripts;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Somebody records the network between two hosts, before and after the steps of SECURITY.md. The
- * hosts have only the ssh keys that the setup has arranged.
+ * Somebody records the network between two hosts. The hosts have only the ssh keys that the setup
+ * has arranged, and their sshd refuses root.
  */
 @NeedsRoot
 @Execution(ExecutionMode.CONCURRENT)
@@ -39,10 +38,9 @@ class EncryptedMigrationRuns {
       "leasehold setup --yes --accept shared --accept watchdog /mnt/share/leases";
 
   @Test
-  void theDocumentedLineHidesTheMemoryOfAMigratingGuest() throws Exception {
+  void theDefaultHidesTheMemoryOfAMigratingGuest() throws Exception {
     Path directory = DebianHost.directory("encrypted-migration", GUEST);
     Files.writeString(directory.resolve("share/sector"), BOOT_SECTOR, ISO_8859_1);
-    Files.writeString(directory.resolve("share/line"), documentedLine() + "\n");
     try (DebianHost kvm1 = DebianHost.boot(directory, "kvm1", "trixie-ssh");
         DebianHost kvm2 = DebianHost.boot(directory, "kvm2", "trixie-ssh")) {
       kvm1.connectTo(kvm2);
@@ -54,12 +52,7 @@ class EncryptedMigrationRuns {
       startGuest(kvm1);
 
       kvm1.until("leasehold migrate --dry-run web1 kvm2");
-      assertThat(revealsSecret("leasehold migrate web1 kvm2", kvm1, kvm2)).isTrue();
-
-      for (DebianHost host : List.of(kvm1, kvm2)) {
-        host.ok("cat /mnt/share/line >>/etc/leasehold/leasehold.conf");
-        host.ok("systemctl restart leasehold");
-      }
+      assertThat(revealsSecret("leasehold migrate web1 kvm2", kvm1, kvm2)).isFalse();
       kvm1.until("leasehold migrate --dry-run web1 kvm1");
       assertThat(revealsSecret("leasehold migrate web1 kvm1", kvm1, kvm1)).isFalse();
       kvm1.until("leasehold drain --dry-run kvm1");
@@ -68,19 +61,33 @@ class EncryptedMigrationRuns {
       kvm1.until("leasehold home --dry-run web1");
       assertThat(revealsSecret("leasehold home web1", kvm1, kvm1)).isFalse();
 
+      String tunnel = "journalctl -u leasehold | grep 'slower tunnel'";
+      assertThat(kvm1.type(tunnel).out() + kvm2.type(tunnel).out()).isEmpty();
+
+      kvm2.ok(
+          "echo 'DisableForwarding yes' >>/etc/ssh/sshd_config.d/hard.conf; systemctl restart ssh");
+      kvm1.until("leasehold migrate --dry-run web1 kvm2");
+      assertThat(revealsSecret("leasehold migrate web1 kvm2", kvm1, kvm2)).isFalse();
+      kvm1.until(tunnel);
+      kvm1.until("leasehold migrate web1 kvm1");
+
+      // The control shows that the recording would reveal the secret.
+      kvm1.ok("leasehold settings migration_stream plain");
+      kvm1.until("grep migration_stream=plain /var/lib/leasehold/cluster/settings");
+      kvm1.until("leasehold migrate --dry-run web1 kvm2");
+      assertThat(revealsSecret("leasehold migrate web1 kvm2", kvm1, kvm2)).isTrue();
+      kvm1.ok("test ! -s /root/.ssh/authorized_keys");
+
       String login = "virsh -c 'qemu+ssh://kvm1/system?command=leasehold-ssh' hostname";
       kvm2.ok(login);
+      kvm2.ok("ip address add 10.9.0.7/24 dev lan; ip route add 10.9.0.1 dev lan src 10.9.0.7");
+      assertThat(kvm2.type(login).code()).as("a login from an unpublished address").isNotZero();
+      kvm1.until("grep 10.9.0.7 /var/lib/leasehold-migration/.ssh/authorized_keys");
+      kvm2.ok(login);
+
       kvm1.ok("leasehold key new --stolen --force");
       assertThat(kvm2.type(login).code()).as("a login under the stolen key").isNotZero();
     }
-  }
-
-  private static String documentedLine() throws Exception {
-    return Files.readAllLines(Tool.SOURCES.resolve("SECURITY.md")).stream()
-        .map(String::strip)
-        .filter(line -> line.startsWith("migrate_options = "))
-        .findFirst()
-        .orElseThrow();
   }
 
   private static void startGuest(DebianHost host) throws Exception {

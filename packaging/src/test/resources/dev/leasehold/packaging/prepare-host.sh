@@ -9,7 +9,8 @@ echo "0000000000000000000000000000000$1" >/etc/machine-id
 echo "host_uuid = \"1111111$1-aaaa-4aaa-8aaa-0000000000a$1\"" >>/etc/libvirt/libvirtd.conf
 echo 'shared_filesystems = [ "/mnt/share/images" ]' >>/etc/libvirt/qemu.conf
 install -d -m 777 /mnt/share/images
-systemctl restart systemd-journald libvirtd
+echo 'PermitRootLogin no' >/etc/ssh/sshd_config.d/hard.conf
+systemctl restart systemd-journald libvirtd ssh
 
 install-packages /mnt/share/leasehold*.deb
 printf '%s\n' 'io_timeout = 5' 'restart_reserve = 0' >>/etc/leasehold/leasehold.conf

@@ -142,7 +142,10 @@ public final class ProblemText {
               ? details.run("leasehold why", guest)
               : details.run(CHECK).run(LOG);
     }
-    return problem.reporter().isPresent() ? remedy.on(problem.reporter().get()) : remedy;
+    // The remedy for a connection names each of its two hosts itself.
+    return problem.reporter().isPresent() && problem.kind() != ProblemKind.MIGRATION_FAILS
+        ? remedy.on(problem.reporter().get())
+        : remedy;
   }
 
   /**
@@ -381,6 +384,10 @@ public final class ProblemText {
               Remedy.of("run there").run(CHECK));
       case HOST_UNFIT ->
           new Words("host %s takes no guests in a failover or a drain: %s".formatted(host, cause));
+      case MIGRATION_FAILS ->
+          new Words(
+              cause + " (as of the last try, which is repeated every five minutes)",
+              problem.remedy());
       case FAILOVER_FAILS ->
           new Words(
               "failover does not work: " + cause,

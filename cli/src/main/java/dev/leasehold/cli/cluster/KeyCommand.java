@@ -13,6 +13,7 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.key.SealedSettings;
+import dev.leasehold.cluster.key.SshFiles;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.cluster.store.LockspaceSnapshot;
 import dev.leasehold.console.ClockTime;
@@ -305,21 +306,24 @@ public final class KeyCommand extends Subcommand implements Audited {
             .formatted(text.isBlank() ? "empty" : "no cluster key", ClusterKey.FETCH);
     ClusterKey key =
         ClusterKey.parse(text).orElseThrow(() -> new Failure(ExitCode.BAD_DATA, mistake));
-    keepIfReplaced(key, terminal);
+    boolean isReplaced = keepIfReplaced(key, terminal);
     write(key, ClusterKey.FILE);
+    if (isReplaced) {
+      endLogins(terminal);
+    }
     terminal.print("This host has " + describe(key.ids()) + ".\n");
   }
 
   /**
    * Saves a key that an import replaces, so that an import in the wrong direction does not destroy
-   * the only copy of the right key.
+   * the only copy of the right key. Returns whether the import replaces a key.
    */
-  private static void keepIfReplaced(ClusterKey next, Terminal terminal) throws Failure {
+  private static boolean keepIfReplaced(ClusterKey next, Terminal terminal) throws Failure {
     ClusterKey former;
     try {
       former = ClusterKey.read(ClusterKey.FILE);
     } catch (ClusterKeyException e) {
-      return; // This host has no usable key that could be lost.
+      return false; // This host has no usable key that could be lost.
     }
     String id = former.ids().getFirst();
     if (!next.ids().contains(id)) {
@@ -328,6 +332,18 @@ public final class KeyCommand extends Subcommand implements Audited {
       terminal.printError(
           "this host had another key, %s; if that was the right one: leasehold key import <%s"
               .formatted(id, copy));
+    }
+    return !next.ids().contains(id);
+  }
+
+  /** Ends the logins for which a former key has vouched, because no daemon may run to do that. */
+  private static void endLogins(Terminal terminal) {
+    try {
+      SshFiles.HERE.endLogins();
+    } catch (IOException e) {
+      terminal.printError(
+          "the ssh logins of the old key last for up to an hour, unless you remove %s: %s"
+              .formatted(SshFiles.HERE.authorizedKeys(), Reason.of(e)));
     }
   }
 
@@ -344,6 +360,7 @@ public final class KeyCommand extends Subcommand implements Audited {
     StolenKey before = StolenKey.read(store, HostPorts.clock().wallTime());
     ClusterKey key = ClusterKey.generate();
     write(key, ClusterKey.FILE);
+    endLogins(terminal);
     try {
       store.removeAllBut(before.kept());
       ClusterSettings settings = SettingsCommand.accepted(leaseStore).settings();

@@ -66,10 +66,10 @@ import picocli.CommandLine.Parameters;
         """
         The settings io_timeout, watchdog_fire_timeout, lease_identity,
         restart_guests, reboot_wait, outage_tolerance, isolation_tolerance,
-        restart_first, restart_wait, memory_overcommit and notify_mail are kept
-        once, in the lease store, and override each host's leasehold.conf. Without
-        operands, the command shows them, and the values that each host has in
-        effect.
+        restart_first, restart_wait, memory_overcommit, migration_stream and
+        notify_mail are kept once, in the lease store, and override each host's
+        leasehold.conf. Without operands, the command shows them, and the values
+        that each host has in effect.
 
         With KEY and VALUE it changes one; run that as root on one host. The value
         "unset" leaves the key to each host's file. Each host takes the new value by

@@ -18,9 +18,7 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
-import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.ha.host.HostConnections;
 import dev.leasehold.libvirt.check.ConfinementCheck;
 import dev.leasehold.libvirt.check.Doctor;
 import dev.leasehold.libvirt.check.HostEnvironment;
@@ -29,8 +27,6 @@ import dev.leasehold.libvirt.check.OutageCheck;
 import dev.leasehold.libvirt.check.SecretsCheck;
 import dev.leasehold.libvirt.check.SwitchCheck;
 import dev.leasehold.libvirt.check.SymbolicLinkCheck;
-import dev.leasehold.linux.HostName;
-import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.OutageText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonReport;
@@ -86,23 +82,10 @@ public final class CheckCommand extends Subcommand {
   @Option(names = "--json", description = JSON_HELP)
   boolean json;
 
-  /** Another host asks by ssh whether this host can migrate guests to it. */
-  @Option(names = "--connection-to", paramLabel = "HOST", hidden = true)
-  Optional<String> connectionTo = Optional.empty();
-
   @Override
   public int run(Terminal terminal) throws Failure {
     Set<Topic> accepted = risks.topics();
     ConfigFiles files = configuration.read();
-    if (connectionTo.isPresent()) {
-      if (!ShellWord.isHost(connectionTo.get())) {
-        throw new UsageException("--connection-to takes the name of a host");
-      }
-      String here = files.config().hostName().orElseGet(HostName::current);
-      terminal.print(
-          new HostConnections(files.config().maintenance(), here).answerTo(connectionTo.get()));
-      return ExitCode.OK.number();
-    }
     terminal.progress("checking this host");
     String directory = Configuration.directory(leaseDir, files);
     LeaseDirectory leases = LeaseDirectory.ofDaemon(directory);

@@ -171,7 +171,7 @@ public final class FailoverInquiry {
       Optional<DaemonReport> daemon = DaemonInquiry.ask(leases).joined();
       if (daemon.isEmpty()) {
         findings.add(unknown("the daemon of this host has not joined", "see \"leasehold status\""));
-        return findings;
+        return List.copyOf(findings);
       }
       FailoverFacts facts = facts(store, config, daemon.get());
       FailoverCheck check = new FailoverCheck(facts);
@@ -186,7 +186,7 @@ public final class FailoverInquiry {
           .ifPresent(findings::add);
       findings.addAll(connectionFaults(facts, config, terminal));
       findings.addAll(leftovers(facts, config));
-      return findings;
+      return List.copyOf(findings);
     } catch (ClusterKeyException e) {
       return List.of(
           Topic.FAILOVER.warning(
@@ -232,8 +232,13 @@ public final class FailoverInquiry {
             .map(GuestStore.Offer::host)
             .toList();
     terminal.progress("trying the connections to the other hosts");
-    return new HostConnections(config.maintenance(), here)
-        .attempt(others, true).stream().flatMap(HostConnections.Attempt::problems).toList();
+    HostConnections connections = new HostConnections(config.maintenance(), here);
+    List<Problem> faults = new ArrayList<>();
+    connections.attempt(others).forEach(it -> it.fault().ifPresent(faults::add));
+    if (!others.isEmpty()) {
+      connections.ownFault().ifPresent(faults::add);
+    }
+    return faults;
   }
 
   private static CheckResult unknown(String cause, String remedy) {

@@ -74,9 +74,9 @@ final class Plan {
     return usual == ExitCode.OK.number() && !toDo.isEmpty() ? ExitCode.NO.number() : usual;
   }
 
-  /** Returns the line that follows the steps, once the daemon has joined or has failed to. */
-  String conclusion(boolean hasJoined) {
-    if (!hasJoined || !toDo.isEmpty()) {
+  /** Returns the line that follows the steps, once it is known whether the host works. */
+  String conclusion(boolean works) {
+    if (!works || !toDo.isEmpty()) {
       return "The setup of this host is NOT finished.\n";
     }
     return isEmpty() ? "" : "Done.\n";

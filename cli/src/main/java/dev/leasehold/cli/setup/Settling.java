@@ -73,7 +73,6 @@ record Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
   /** Waits for the effects of a plan, prints the status line, and returns the exit code. */
   int finish(Plan plan) throws Failure {
     boolean joined = awaitJoin();
-    terminal.print(plan.conclusion(joined));
     // The configuration is read again, because it now has the cluster's settings.
     LeaseholdConfig config = Configuration.readUsual().config();
     if (joined && !LibvirtPart.usesPlugin()) {
@@ -101,6 +100,10 @@ record Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
       // Trying a login too early would count as an attack: sshd then refuses this host for a while.
       await(Duration.ofSeconds(4L * config.ioTimeout() + 20), this::areSshKeysExchanged);
     }
+    List<Problem> connections = isMember ? connectionFaults(config) : List.of();
+    // A site that has declined our ssh keys may not want to migrate at all.
+    boolean canMigrate = connections.isEmpty() || !config.maintenance().usesOurSsh();
+    terminal.print(plan.conclusion(joined && canMigrate));
     HostPrograms.Result status = statusOnceOthersAreProtected();
     List<String> guests = joined ? List.of() : LibvirtPart.withoutLeases();
     if (!guests.isEmpty()) {
@@ -110,18 +113,24 @@ record Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
               + "; when \"leasehold status\" says that this host has joined, run this again");
     }
     // A first line that sounds well would contradict the conclusion of an unfinished setup.
-    if (!status.isOk() || (joined && plan.toDo().isEmpty())) {
+    if (!status.isOk() || (joined && canMigrate && plan.toDo().isEmpty())) {
       terminal.print((status.out() + status.err()).lines().findFirst().orElse("") + "\n");
     }
     printToDo(plan.toDo().isEmpty() ? missingForHa(config) : plan.toDo(), terminal);
-    List<Problem> connections =
-        isMember
-            ? FailoverInquiry.tryConnections(leases, Configuration.readUsual().config(), terminal)
-            : List.of();
     printToDo(connections.stream().map(it -> it.cause() + "; " + it.remedy()).toList(), terminal);
     boolean isSetUp = joined && status.code() == ExitCode.NO.number() && areOnlyGuestsDown();
     int code = isSetUp ? ExitCode.OK.number() : status.code();
-    return guests.isEmpty() ? plan.exitCode(code) : ExitCode.NO.number();
+    return guests.isEmpty() && canMigrate ? plan.exitCode(code) : ExitCode.NO.number();
+  }
+
+  /** A playbook may be restarting libvirt on the other hosts, so a failure is tried again. */
+  private List<Problem> connectionFaults(LeaseholdConfig config) {
+    List<Problem> faults = FailoverInquiry.tryConnections(leases, config, terminal);
+    if (faults.isEmpty() || !config.maintenance().usesOurSsh()) {
+      return faults;
+    }
+    HostPorts.pause().sleep(Duration.ofSeconds(2L * config.ioTimeout() + 5));
+    return FailoverInquiry.tryConnections(leases, config, terminal);
   }
 
   /**

@@ -2,16 +2,23 @@
 package dev.leasehold.cli.setup;
 
 import dev.leasehold.cluster.config.MaintenanceSettings;
+import dev.leasehold.cluster.key.SshFiles;
 import dev.leasehold.cluster.key.SshKeys;
 import dev.leasehold.console.Failure;
 import java.nio.file.Files;
+import java.nio.file.Path;
 
 /**
- * Plans the ssh keys for migrations (docs/decisions/0120-ssh-keys-for-migrations.md). The consent
- * to them is a {@code migrate_uri} that names {@link SshKeys#PROGRAM}, and the daemon does the
- * rest.
+ * Plans the ssh keys for migrations (docs/decisions/0139-a-user-for-migrations.md). The consent to
+ * them is a {@code migrate_uri} that names {@link SshKeys#PROGRAM}, and the setup then adds the
+ * user that receives migrations. The daemon does the rest.
  */
 final class SshPart {
+  private static final String CONSENT =
+      "hosts with the cluster key get ssh keys to migrate guests here; they log in to libvirt as"
+          + " the new user "
+          + SshFiles.USER;
+
   private SshPart() {}
 
   static void addTo(Plan plan, SiteSurvey site, Choices choices) throws Failure {
@@ -29,7 +36,10 @@ final class SshPart {
     boolean isNewMember =
         site.isFounder() || !site.isConfigured() || (!site.isMember() && choices.namesKey());
     if (settings.usesOurSsh()) {
-      if (isAsked && !hasKey(machine)) {
+      if (!has(machine, SshFiles.HERE.client())) {
+        plan.step(CONSENT, _ -> addUser(machine));
+        plan.restartDaemon();
+      } else if (isAsked && !has(machine, SshFiles.HERE.key())) {
         plan.restartDaemon(); // An earlier setup may have been interrupted before the restart.
       }
       return;
@@ -40,9 +50,11 @@ final class SshPart {
     }
     if (Files.exists(machine.file("/usr/sbin/sshd"))) {
       plan.step(
-          "hosts with the cluster key may log in to libvirt here as root, to migrate guests; the"
-              + " daemon keeps their ssh keys in /root/.ssh/authorized_keys",
-          _ -> line(machine).set(MaintenanceSettings.URI_WITH_OUR_SSH));
+          CONSENT,
+          _ -> {
+            addUser(machine);
+            line(machine).set(MaintenanceSettings.URI_WITH_OUR_SSH);
+          });
       plan.restartDaemon();
     } else if (isAsked) {
       plan.note(
@@ -54,9 +66,9 @@ final class SshPart {
   /** Adds the steps that take the keys away. */
   static void addRemovalTo(Plan plan, SetupHost machine) throws Failure {
     ConfLine line = line(machine);
-    if (line.isOurs() || hasKey(machine)) {
+    if (line.isOurs() || has(machine, SshFiles.HERE.home())) {
       plan.step(
-          "the ssh keys for migrations are removed from /root/.ssh",
+          "the user " + SshFiles.USER + " and the ssh keys for migrations are removed",
           _ -> {
             line.restore();
             machine.programs().runOrFail(SshKeys.PROGRAM, "forget");
@@ -64,8 +76,12 @@ final class SshPart {
     }
   }
 
-  private static boolean hasKey(SetupHost machine) {
-    return Files.exists(machine.file("/root/.ssh/leasehold"));
+  private static void addUser(SetupHost machine) throws Failure {
+    machine.programs().runOrFail(SshKeys.PROGRAM, "add-user");
+  }
+
+  private static boolean has(SetupHost machine, Path file) {
+    return Files.exists(machine.file(file.toString()));
   }
 
   private static ConfLine line(SetupHost machine) {

@@ -12,6 +12,7 @@ import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.host.Mode;
 import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.SshFiles;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.cluster.store.LockspaceSnapshot;
 import dev.leasehold.ondisk.Name;
@@ -72,6 +73,12 @@ class SetupPlanTest {
         .filter(it -> it.startsWith("  * "))
         .map(it -> it.substring(4))
         .toList();
+  }
+
+  private static void installSshd(FakeHost host) throws IOException {
+    host.write("/usr/sbin/sshd", "");
+    host.answer("leasehold-ssh add-user", "");
+    host.write(SshFiles.HERE.knownHosts().toString(), ""); // The answer creates no directory.
   }
 
   private static List<String> sshOf(FakeHost host) {
@@ -135,8 +142,8 @@ class SetupPlanTest {
 
   @Test
   void sshKeysComeWithTheFirstSetupOfAHostOrOnRequest() throws Exception {
-    kvm1.write("/usr/sbin/sshd", "");
-    kvm2.write("/usr/sbin/sshd", "");
+    installSshd(kvm1);
+    installSshd(kvm2);
     foundCluster();
     assertThat(kvm1.site().config().maintenance().usesOurSsh()).isTrue();
 
@@ -149,7 +156,7 @@ class SetupPlanTest {
     assertThat(kvm2.plan("cluster").restartsDaemon())
         .as("until the daemon has made a key")
         .isTrue();
-    kvm2.write("/root/.ssh/leasehold/key", "");
+    kvm2.write(SshFiles.HERE.key().toString(), "");
     assertThat(kvm2.plan("cluster").restartsDaemon()).isFalse();
 
     kvm2.answer("leasehold-ssh forget", "");
@@ -160,7 +167,7 @@ class SetupPlanTest {
 
   @Test
   void aMigrationUriOfTheSiteStays() throws Exception {
-    kvm1.write("/usr/sbin/sshd", "");
+    installSshd(kvm1);
     kvm1.write("/leasehold.conf", "migrate_uri = \"qemu+tls://{host}/system\"\n");
     assertThat(kvm1.setUp().toDo()).isEmpty();
     assertThat(kvm1.setUp("cluster").toDo()).isEmpty();
@@ -201,7 +208,7 @@ class SetupPlanTest {
   void locksOnlyGivesSanlocksFormatAndAWatchdogAndNothingElse() throws Exception {
     for (FakeHost host : List.of(kvm1, kvm2)) {
       host.answer("ufw status verbose", UFW);
-      host.write("/usr/sbin/sshd", "");
+      installSshd(host);
       mountNfs(host, "nfs4");
     }
     assertThat(changes(kvm1.setUp("locks-only")))
@@ -388,7 +395,7 @@ class SetupPlanTest {
     createLocksOnlySite();
     new ClusterSettings(Map.of(Key.REBOOT_WAIT, "77")).write(kvm1.store.records());
     kvm1.answer("ufw status verbose", UFW);
-    kvm1.write("/usr/sbin/sshd", "");
+    installSshd(kvm1);
     mountNfs(kvm1, "nfs4");
     Plan late = kvm2.plan("cluster");
 

@@ -47,6 +47,7 @@ public record ClusterSettings(
           Key.RESTART_FIRST,
           Key.RESTART_WAIT,
           Key.MEMORY_OVERCOMMIT,
+          Key.MIGRATION_STREAM,
           Key.NOTIFY_MAIL);
 
   /** The settings of a cluster that sets nothing. */
@@ -107,6 +108,7 @@ public record ClusterSettings(
     all.put(Key.RESTART_FIRST, String.join(" ", config.restarts().first()));
     all.put(Key.RESTART_WAIT, Long.toString(config.restarts().groupWait().toSeconds()));
     all.put(Key.MEMORY_OVERCOMMIT, Integer.toString(config.restarts().overcommit()));
+    all.put(Key.MIGRATION_STREAM, config.maintenance().isStreamPlain() ? "plain" : "encrypted");
     all.put(Key.NOTIFY_MAIL, config.notifyMail().orElse(""));
     return new ClusterSettings(all);
   }

@@ -132,7 +132,8 @@ final class ConfigValues {
     return new MaintenanceSettings(
         duration(Key.REBOOT_WAIT, defaultValue.rebootWait()),
         text(Key.MIGRATE_URI).filter(uri -> !uri.isEmpty()).orElse(defaultValue.migrateUri()),
-        text(Key.MIGRATE_OPTIONS).map(ConfigValues::split).orElse(defaultValue.migrateOptions()));
+        text(Key.MIGRATE_OPTIONS).map(ConfigValues::split).orElse(defaultValue.migrateOptions()),
+        text(Key.MIGRATION_STREAM).equals(Optional.of("plain")));
   }
 
   private OutageSettings outages() {

@@ -41,6 +41,7 @@ public enum Key {
   REBOOT_WAIT(false, KeyType.whole(0, 86_400)),
   MIGRATE_URI(false, KeyType.TEXT),
   MIGRATE_OPTIONS(false, KeyType.TEXT),
+  MIGRATION_STREAM(false, KeyType.choice("encrypted", "plain")),
   OUTAGE_TOLERANCE(false, KeyType.whole(0, 1800)),
   ISOLATION_TOLERANCE(false, KeyType.whole(0, 1200)),
   WITNESS_LISTEN(false, KeyType.TEXT),

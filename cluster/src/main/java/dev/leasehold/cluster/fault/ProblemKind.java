@@ -194,6 +194,9 @@ public enum ProblemKind {
   /** A member can take no guest: its libvirt or its disk fails. */
   HOST_UNFIT(WARNING, FAILOVER, OF_CLUSTER),
 
+  /** This host has tried to log in to another host's libvirt for migrations, and has failed. */
+  MIGRATION_FAILS(WARNING, LIBVIRT, MAY_BE_MUTED),
+
   /** Failover does not work on this host. */
   FAILOVER_FAILS(WARNING, FAILOVER),
 

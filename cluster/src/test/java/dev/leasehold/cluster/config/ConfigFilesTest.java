@@ -95,6 +95,7 @@ class ConfigFilesTest {
             fence_hosts = "kvm* db1"; local_directories = " /images  /a,b"
             restart_guests = "autostart"; restart_first = "dns db*"; restart_reserve = 0
             restart_wait = 90; memory_overcommit = 150; notify_mail = "ops@example.org"
+            migration_stream = "plain"
             reboot_wait = 0; migrate_uri = "qemu+tls://{host}/system"; migrate_options = "--tls a,b"
             metrics_listen = "[::1]:9600"; metrics_names = "kvm1 kvm1.example"
             """);
@@ -134,7 +135,7 @@ class ConfigFilesTest {
                 List.of("/images", "/a,b"),
                 OutageSettings.DEFAULT,
                 new MaintenanceSettings(
-                    Duration.ZERO, "qemu+tls://{host}/system", List.of("--tls", "a,b"))));
+                    Duration.ZERO, "qemu+tls://{host}/system", List.of("--tls", "a,b"), true)));
     assertThat(config.fileMode()).isEqualTo(0660);
     assertThat(config("").fileMode()).isEqualTo(0600);
   }

@@ -27,6 +27,7 @@ import dev.leasehold.ha.control.GuestScheduler;
 import dev.leasehold.ha.host.ControlledStarts;
 import dev.leasehold.ha.host.DefinitionFiles;
 import dev.leasehold.ha.host.GuestStarter;
+import dev.leasehold.ha.host.HostConnections;
 import dev.leasehold.ha.host.HostFitness;
 import dev.leasehold.ha.host.HostOffers;
 import dev.leasehold.ha.host.LibvirtGuestList;
@@ -49,6 +50,7 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.check.LockSocket;
 import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.ProblemText;
@@ -91,6 +93,9 @@ public final class FailoverService extends Service implements LeaseListener, Gue
   /** How often the {@link SpaceReserve} is told of this host's guests. */
   private static final Duration RESERVE_INTERVAL = Duration.ofSeconds(3);
 
+  /** How often the {@link MigrationProbe} is told of the other hosts. */
+  private static final Duration PROBE_INTERVAL = Duration.ofSeconds(5);
+
   /** The least pause between two rounds, because a hostile QEMU can trigger rounds at any rate. */
   private static final Duration MIN_PAUSE = Duration.ofMillis(10);
 
@@ -105,6 +110,7 @@ public final class FailoverService extends Service implements LeaseListener, Gue
   private final GuestWatchService libvirt;
   private final HostFitness fitness;
   private final DaemonSite site;
+  private final MigrationProbe migrations;
   private final Tasks.Signal readWanted;
   private final Tasks.Signal checkWanted;
   private final Tasks.Signal offerWanted;
@@ -149,6 +155,13 @@ public final class FailoverService extends Service implements LeaseListener, Gue
     this.checkWanted = context.tasks().newSignal();
     this.offerWanted = context.tasks().newSignal();
     this.site = new DaemonSite(context, config, fitness);
+    String here = config.hostName().orElseGet(HostName::current);
+    this.migrations =
+        new MigrationProbe(
+            here,
+            new HostConnections(config.maintenance(), here)::fault,
+            cluster::hasExchangedSshKeysWith,
+            context.clock()::bootNanos);
     context.events().incidents().takeTurnsWith(() -> overview.flatMap(ClusterOverview::peers));
   }
 
@@ -248,8 +261,29 @@ public final class FailoverService extends Service implements LeaseListener, Gue
         RESERVE_INTERVAL,
         () -> reserveSpace(reserve, ports, scheduler),
         context.tasks().newSignal());
+    if (config.maintenance().usesOurSsh()) {
+      repeatOrWake(
+          "migrations",
+          PROBE_INTERVAL,
+          () -> probeMigrations(scheduler),
+          context.tasks().newSignal());
+    }
     repeatOrWake("cluster", POLL_INTERVAL, () -> readCluster(scheduler, shown), readWanted);
     repeatOrWake("guests", POLL_INTERVAL, () -> runRound(scheduler), scheduler.wakeSignal());
+  }
+
+  private void probeMigrations(GuestScheduler scheduler) {
+    Optional<ClusterSnapshot> snapshot = withRecords().filter(scheduler::isCurrent);
+    if (snapshot.isPresent() && !retired) {
+      FailoverFacts facts = snapshot.get().facts();
+      migrations.update(
+          facts.offers().stream().map(GuestStore.Offer::host).collect(Collectors.toSet()),
+          facts.liveOffers().stream()
+              .filter(it -> it.obstacle().isEmpty())
+              .filter(it -> snapshot.get().hosts().liveness(it.member()).isLive())
+              .map(GuestStore.Offer::host)
+              .collect(Collectors.toSet()));
+    }
   }
 
   private void listGuests(LibvirtGuestList list, ClusterOverview shown) {
@@ -579,12 +613,14 @@ public final class FailoverService extends Service implements LeaseListener, Gue
   @Override
   public void report(Report.Builder report) {
     overview.ifPresent(it -> it.report(report));
+    migrations.problems().forEach(report::addProblem);
     faults.values().stream().distinct().forEach(report::addProblem);
   }
 
   @Override
   public boolean mayPersist(Problem problem, Report report) {
-    return overview.filter(it -> it.mayPersist(problem, report)).isPresent();
+    return migrations.mayPersist(problem)
+        || overview.filter(it -> it.mayPersist(problem, report)).isPresent();
   }
 
   /**

@@ -41,7 +41,7 @@ public enum EventName {
   COMMAND_RUN(System.Logger.Level.INFO),
   /** The command of a {@link #COMMAND_RUN} has ended with an exit code other than 0. */
   COMMAND_FAILED(System.Logger.Level.INFO),
-  /** This host has added or removed ssh logins with which hosts reach its libvirt as root. */
+  /** This host has added, changed or removed ssh logins with which hosts reach its libvirt. */
   SSH_LOGINS_CHANGED(System.Logger.Level.INFO),
   /** The record of the cluster's settings was missing, unsealed or outdated. */
   SETTINGS_REFUSED(System.Logger.Level.WARNING),

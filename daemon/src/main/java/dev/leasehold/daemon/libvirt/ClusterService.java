@@ -14,6 +14,7 @@ import dev.leasehold.daemon.outage.OutageReporter;
 import dev.leasehold.daemon.outage.StorageSpace;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
+import dev.leasehold.daemon.witness.WitnessAddresses;
 import dev.leasehold.daemon.witness.WitnessSocket;
 import dev.leasehold.ha.host.HostInventory;
 import dev.leasehold.ha.record.MemoryCapacity;
@@ -36,6 +37,10 @@ import java.util.function.LongSupplier;
 public final class ClusterService extends Service {
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
   private static final Duration SSH_POLL_INTERVAL = Duration.ofSeconds(2);
+
+  /** Reading the addresses is slow on a host with a network interface for each guest. */
+  private static final int SSH_POLLS_FOR_ADDRESSES = 10;
+
   private static final Duration SSH_RETRY_INTERVAL = Duration.ofSeconds(30);
 
   private final LeaseholdConfig config;
@@ -131,7 +136,7 @@ public final class ClusterService extends Service {
   public void start() {
     // LibvirtService calls join() once it has libvirt's socket. The ssh keys are read before that,
     // so that this host's record does not lose them in a restart. A daemon that somebody runs by
-    // hand may have another configuration, and leaves root's keys alone.
+    // hand may have another configuration, and leaves the logins alone.
     if (context.kept().service().exists()) {
       Threads.start("leasehold-ssh", this::followSshKeys);
     }
@@ -150,7 +155,8 @@ public final class ClusterService extends Service {
 
   private void followSshKeys() {
     String warned = "";
-    while (!isClosed()) {
+    List<String> addresses = List.of();
+    for (long poll = 0; !isClosed(); poll++) {
       try {
         if (!config.maintenance().usesOurSsh()) {
           ssh.end();
@@ -158,7 +164,10 @@ public final class ClusterService extends Service {
         }
         Optional<ClusterKey> key = ClusterKey.find(ClusterKey.FILE);
         if (key.isPresent()) {
-          ssh.update(key.get(), sshKeysOfMembers(), context.clock().wallTime());
+          if (addresses.isEmpty() || poll % SSH_POLLS_FOR_ADDRESSES == 0) {
+            addresses = WitnessAddresses.ofThisHost();
+          }
+          ssh.update(key.get(), sshKeysOfMembers(), addresses, context.clock().wallTime());
         }
         warned = "";
       } catch (IOException e) {
@@ -169,6 +178,14 @@ public final class ClusterService extends Service {
       }
       context.tasks().sleep(warned.isEmpty() ? SSH_POLL_INTERVAL : SSH_RETRY_INTERVAL);
     }
+  }
+
+  /** Whether this host and another one admit the same logins, which then include their own. */
+  public boolean hasExchangedSshKeysWith(String other) {
+    String own = ssh.published().map(SshKeys::admitted).orElse("");
+    return !own.isEmpty()
+        && sshKeysOfMembers().orElse(List.of()).stream()
+            .anyMatch(it -> it.host().equals(other) && it.admitted().equals(own));
   }
 
   /** Returns nothing while no record is known, not even that of this host. */

@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.libvirt;
 
 import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.SshFiles;
 import dev.leasehold.cluster.key.SshKeys;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.files.EventName;
@@ -11,8 +12,13 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.ZoneId;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -21,74 +27,48 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
  * Gives this host an ssh key for migrations, and lets the other members of the cluster log in with
- * theirs (docs/decisions/0120-ssh-keys-for-migrations.md). This class only reads root's files.
- * {@link SshKeys#PROGRAM} changes them, outside the daemon's sandbox. One thread may change things,
- * and any thread may call {@link #published}.
+ * theirs (docs/decisions/0139-a-user-for-migrations.md). One thread may change things, and any
+ * thread may call {@link #published}.
  */
 final class SshAccess {
-  private static final String PROGRAM = "/usr/bin/" + SshKeys.PROGRAM;
-
-  /** The beginning of each of our lines in {@code authorized_keys}, as the program knows it too. */
-  private static final String MARK = "restrict,command=\"" + PROGRAM + " serve ";
-
-  /**
-   * The file whose time says when the logins were last found up to date. The forced command refuses
-   * all logins if that was five minutes ago, or before the last boot.
-   */
-  private static final String CHECKED = "ssh-logins-checked";
-
   private static final Duration RESEAL_AFTER = SshKeys.LIFETIME.dividedBy(6);
+  private static final DateTimeFormatter EXPIRY = DateTimeFormatter.ofPattern("uuuuMMddHHmmss");
+
+  /** The releases of OpenSSH before 9.1, which take an expiry only in local time. */
+  private static final Pattern WITHOUT_UTC = Pattern.compile("OpenSSH_([1-8]\\.|9\\.0)");
 
   private final String host;
-  private final Path rootsDirectory;
+  private final SshFiles files;
   private final Path sshdDirectory;
-  private final Path runtimeDirectory;
-  private final SystemProgram program;
+  private final SystemProgram programs;
   private final EventLog events;
   private volatile Optional<SshKeys> published = Optional.empty();
   private List<String> sealedWith = List.of();
+  private Optional<Boolean> takesUtc = Optional.empty();
 
-  /**
-   * Creates the access of a host.
-   *
-   * @param program runs {@link SshKeys#PROGRAM} with the arguments that it gets
-   */
+  /** The logins as the last event has left them, by host. A command may have ended them since. */
+  private Optional<Map<String, String>> recorded = Optional.empty();
+
+  /** Creates the access of a host. */
   SshAccess(
-      String host,
-      Path rootsDirectory,
-      Path sshdDirectory,
-      Path runtimeDirectory,
-      SystemProgram program,
-      EventLog events) {
+      String host, SshFiles files, Path sshdDirectory, SystemProgram programs, EventLog events) {
     this.host = host;
-    this.rootsDirectory = rootsDirectory;
+    this.files = files;
     this.sshdDirectory = sshdDirectory;
-    this.runtimeDirectory = runtimeDirectory;
-    this.program = program;
+    this.programs = programs;
     this.events = events;
   }
 
   /** Creates the access of the real host. */
   static SshAccess here(String host, EventLog events) {
-    SystemProgram outsideSandbox =
-        arguments -> {
-          List<String> command =
-              new ArrayList<>(List.of("systemd-run", "--quiet", "--wait", "--collect", PROGRAM));
-          command.addAll(List.of(arguments));
-          return SystemProgram.within(60).run(command.toArray(String[]::new));
-        };
-    Path home = Path.of(System.getProperty("user.home"));
     return new SshAccess(
-        host,
-        home.resolve(".ssh"),
-        Path.of("/etc/ssh"),
-        Path.of("/run/leasehold"),
-        outsideSandbox,
-        events);
+        host, SshFiles.HERE, Path.of("/etc/ssh"), SystemProgram.within(60), events);
   }
 
   /** The keys for this host's record; empty until it has some. Does not block. */
@@ -98,8 +78,9 @@ final class SshAccess {
 
   /** Removes this host's key and the logins of the other hosts, if it has any. */
   void end() throws IOException {
-    if (Files.exists(ours("")) || !admitted().isEmpty()) {
-      run("forget", List.of());
+    admit(List.of());
+    for (Path file : List.of(files.key(), files.publicKey(), files.knownHosts())) {
+      Files.deleteIfExists(file);
     }
   }
 
@@ -107,39 +88,67 @@ final class SshAccess {
    * Brings this host's key, and what it knows of the other hosts, up to date.
    *
    * @param members what the records of the members say, which may be forged; empty if they have not
-   *     been read yet. The other hosts then keep their logins for a while, as across a restart of
-   *     the daemon
+   *     been read yet. The other hosts then keep their logins until those expire
+   * @param addresses this host's addresses, the most likely first
    */
-  void update(ClusterKey key, Optional<List<SshKeys>> members, Instant now) throws IOException {
+  void update(ClusterKey key, Optional<List<SshKeys>> members, List<String> addresses, Instant now)
+      throws IOException {
+    if (!Files.isDirectory(files.client())) {
+      admit(List.of()); // The user was removed with its logins, which is an event.
+      throw new IOException(
+          "%s is missing; run: %s add-user".formatted(files.client(), SshKeys.PROGRAM));
+    }
     String loginKey = loginKey(key.ids().getFirst());
-    SshKeys own = publish(key, loginKey, published.map(SshKeys::admitted).orElse(""), now);
+    List<String> from =
+        addresses.isEmpty()
+            ? List.of("127.0.0.1")
+            : addresses.stream().limit(SshKeys.MAX_ADDRESSES).toList();
+    SshKeys own = publish(key, loginKey, from, published.map(SshKeys::admitted).orElse(""), now);
     if (members.isEmpty()) {
       return;
     }
+    Map<String, SshKeys> valid = new TreeMap<>();
+    members.get().stream()
+        .filter(keys -> keys.isValid(key, now))
+        .sorted(Comparator.comparingLong(SshKeys::sealedAt))
+        .forEach(keys -> valid.put(nameOf(keys), keys));
+    valid.put(nameOf(own), own);
+    admit(valid.values().stream().map(keys -> loginOf(keys, keys.equals(own))).toList());
     // The host keys of absent hosts stay, so that a guest can migrate to a host as soon as it is
     // back. They let nobody log in.
-    List<String> knownBefore = linesOf(ours("known_hosts"));
     Map<String, String> known = new TreeMap<>();
-    knownBefore.forEach(line -> known.put(line.replaceFirst(" .*", ""), line));
-    Map<String, String> logins = new TreeMap<>();
-    List<SshKeys> all = new ArrayList<>(members.get());
-    all.sort(Comparator.comparingLong(SshKeys::sealedAt));
-    all.add(own);
-    Map<String, String> loginKeys = new TreeMap<>();
-    for (SshKeys keys : all) {
-      Optional<String> voucher = keys.voucher(key, now);
-      if (voucher.isPresent()) {
-        String name = keys.host().toLowerCase(Locale.ROOT);
-        known.put(name, name + " " + keys.hostKey());
-        logins.put(name, MARK + voucher.get() + "\" " + keys.loginKey() + " " + name);
-        loginKeys.put(name, keys.loginKey());
-      }
+    linesOf(files.knownHosts()).forEach(line -> known.put(line.replaceFirst(" .*", ""), line));
+    valid.forEach((name, keys) -> known.put(name, name + " " + keys.hostKey()));
+    replace(files.knownHosts(), List.copyOf(known.values()));
+    String logins =
+        valid.values().stream()
+            .map(it -> it.loginKey() + it.addresses())
+            .collect(Collectors.joining());
+    UUID digest = UUID.nameUUIDFromBytes(logins.getBytes(StandardCharsets.UTF_8));
+    SshKeys _ = publish(key, loginKey, from, digest.toString(), now);
+  }
+
+  private static String nameOf(SshKeys keys) {
+    return keys.host().toLowerCase(Locale.ROOT);
+  }
+
+  /** Returns a line of {@code authorized_keys}. A host logs in to itself to test its sshd. */
+  private String loginOf(SshKeys keys, boolean isOwn) {
+    String from = String.join(",", keys.addresses()) + (isOwn ? ",127.0.0.0/8,::1" : "");
+    return "restrict,port-forwarding,from=\"%s\",expiry-time=\"%s\",command=\"virt-ssh-helper qemu:///system\" %s %s"
+        .formatted(from, forSshd(keys.expiry()), keys.loginKey(), nameOf(keys));
+  }
+
+  private String forSshd(Instant time) {
+    if (takesUtc.isEmpty()) {
+      takesUtc =
+          programs
+              .run("sh", "-c", "ssh -V 2>&1")
+              .map(it -> !WITHOUT_UTC.matcher(it.toString()).find());
     }
-    replace("admit", admitted(), List.copyOf(logins.values()));
-    Files.writeString(runtimeDirectory.resolve(CHECKED), now + "\n");
-    replace("know", knownBefore, List.copyOf(known.values()));
-    byte[] text = loginKeys.toString().getBytes(StandardCharsets.UTF_8);
-    SshKeys _ = publish(key, loginKey, UUID.nameUUIDFromBytes(text).toString(), now);
+    return takesUtc.orElse(true)
+        ? EXPIRY.format(time.atZone(ZoneOffset.UTC)) + "Z"
+        : EXPIRY.format(time.atZone(ZoneId.systemDefault()));
   }
 
   /**
@@ -147,15 +156,30 @@ final class SshAccess {
    * whoever has stolen the cluster key from this host has its ssh key, too.
    */
   private String loginKey(String clusterKeyId) throws IOException {
-    Path file = ours("key.pub");
-    if (!Files.exists(ours("key"))
-        || linesOf(file).stream().noneMatch(line -> line.endsWith(" " + clusterKeyId))) {
-      run("new-key", List.of(clusterKeyId));
+    if (!Files.exists(files.key())
+        || linesOf(files.publicKey()).stream()
+            .noneMatch(line -> line.endsWith(" " + clusterKeyId))) {
+      // A host in FIPS mode has no Ed25519.
+      if (!createKey("ed25519", clusterKeyId) && !createKey("ecdsa", clusterKeyId)) {
+        throw new IOException("ssh-keygen is missing, or cannot write " + files.key());
+      }
     }
-    return keyIn(file).orElseThrow(() -> new IOException(file + " has no key"));
+    return keyIn(files.publicKey())
+        .orElseThrow(() -> new IOException(files.publicKey() + " has no key"));
   }
 
-  private SshKeys publish(ClusterKey key, String loginKey, String admitted, Instant now)
+  private boolean createKey(String type, String comment) throws IOException {
+    Files.deleteIfExists(files.key());
+    Files.deleteIfExists(files.publicKey());
+    String file = files.key().toString();
+    return programs
+            .run("ssh-keygen", "-q", "-t", type, "-N", "", "-C", comment, "-f", file)
+            .isPresent()
+        && programs.run("sync", file, files.publicKey().toString()).isPresent();
+  }
+
+  private SshKeys publish(
+      ClusterKey key, String loginKey, List<String> addresses, String admitted, Instant now)
       throws IOException {
     Optional<String> hostKey = keyIn(sshdDirectory.resolve("ssh_host_ed25519_key.pub"));
     if (hostKey.isEmpty()) {
@@ -169,65 +193,61 @@ final class SshAccess {
             it ->
                 sealedWith.equals(key.ids())
                     && it.age(now).compareTo(RESEAL_AFTER) < 0
-                    && List.of(it.loginKey(), it.hostKey(), it.admitted())
-                        .equals(List.of(loginKey, sshdKey, admitted)));
-    published = current.or(() -> SshKeys.seal(key, host, now, loginKey, sshdKey, admitted));
+                    && List.of(it.loginKey(), it.hostKey(), it.addresses(), it.admitted())
+                        .equals(List.of(loginKey, sshdKey, addresses, admitted)));
+    published =
+        current.or(() -> SshKeys.seal(key, host, now, loginKey, sshdKey, addresses, admitted));
     sealedWith = key.ids();
     return published.orElseThrow(
         () -> new IOException("ssh cannot use the name or the keys of host " + host));
   }
 
-  private List<String> admitted() throws IOException {
-    return linesOf(rootsDirectory.resolve("authorized_keys")).stream()
-        .filter(line -> line.startsWith(MARK))
-        .toList();
-  }
-
-  private void replace(String action, List<String> present, List<String> wanted)
-      throws IOException {
-    if (!present.equals(wanted)) {
-      run(action, wanted);
+  /** Replaces the logins, and records each change but that of an expiry. */
+  private void admit(List<String> lines) throws IOException {
+    if (recorded.isEmpty()) {
+      recorded = Optional.of(byHost(linesOf(files.authorizedKeys())));
     }
-  }
-
-  private void run(String action, List<String> arguments) throws IOException {
-    List<String> all = new ArrayList<>(List.of(action));
-    all.addAll(arguments);
-    List<String> before = admitted();
-    boolean hasFailed = program.run(all.toArray(String[]::new)).isEmpty();
-    recordLogins(before, admitted());
-    if (hasFailed) {
-      throw new IOException(
-          "\"%s %s\" has failed to change %s, and the journal says why"
-              .formatted(SshKeys.PROGRAM, action, rootsDirectory));
-    }
-  }
-
-  /** Records how the lines of {@code authorized_keys} have changed, if they have. */
-  private void recordLogins(List<String> before, List<String> after) {
+    replace(files.authorizedKeys(), lines);
+    Map<String, String> before = recorded.orElseThrow();
+    Map<String, String> after = byHost(lines);
+    recorded = Optional.of(after);
     Map<String, Object> facts = new TreeMap<>();
-    facts.put("added", hostsOnlyIn(after, before));
-    facts.put("removed", hostsOnlyIn(before, after));
+    facts.put("added", hostsIn(after, it -> !before.containsKey(it)));
+    facts.put(
+        "changed",
+        hostsIn(after, it -> before.containsKey(it) && !before.get(it).equals(after.get(it))));
+    facts.put("removed", hostsIn(before, it -> !after.containsKey(it)));
     facts.values().removeIf(""::equals);
     if (!facts.isEmpty()) {
       List<String> changes = new ArrayList<>();
       facts.forEach((change, hosts) -> changes.add(change + " for " + hosts));
-      String message =
-          "ssh logins as root to this host's libvirt were " + String.join(", and ", changes);
+      String message = "ssh logins to this host's libvirt were " + String.join(", and ", changes);
       events.ofCluster(EventName.SSH_LOGINS_CHANGED, facts, message);
     }
   }
 
-  /** Names the hosts of the logins that the others lack. A login ends with its host's name. */
-  private static String hostsOnlyIn(List<String> logins, List<String> others) {
-    return logins.stream()
-        .filter(line -> !others.contains(line))
-        .map(line -> line.substring(line.lastIndexOf(' ') + 1))
-        .collect(Collectors.joining(", "));
+  /** Returns logins without their expiry. A login ends with its host's name. */
+  private static Map<String, String> byHost(List<String> lines) {
+    Map<String, String> logins = new TreeMap<>();
+    for (String line : lines) {
+      logins.put(
+          line.substring(line.lastIndexOf(' ') + 1), line.replaceFirst("expiry-time=[^,]*", ""));
+    }
+    return logins;
   }
 
-  private Path ours(String name) {
-    return rootsDirectory.resolve("leasehold").resolve(name);
+  private static String hostsIn(Map<String, String> logins, Predicate<String> isWanted) {
+    return logins.keySet().stream().filter(isWanted).collect(Collectors.joining(", "));
+  }
+
+  /** sshd reads the logins with the rights of their user, and must never see half of them. */
+  private static void replace(Path file, List<String> lines) throws IOException {
+    if (!linesOf(file).equals(lines)) {
+      Path next = file.resolveSibling("next");
+      Files.write(next, lines, StandardCharsets.ISO_8859_1);
+      Files.setPosixFilePermissions(next, PosixFilePermissions.fromString("rw-r--r--"));
+      Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+    }
   }
 
   /** Returns the type and the Base64 of the public key in a file, without its comment. */

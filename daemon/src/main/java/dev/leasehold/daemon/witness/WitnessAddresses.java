@@ -22,7 +22,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** The addresses at which witnesses listen, as text. No name is looked up: DNS may be down, too. */
-final class WitnessAddresses {
+public final class WitnessAddresses {
   /** Interfaces for guests and containers, which have the same address on every host. */
   private static final Pattern PRIVATE = Pattern.compile("(virbr|docker|podman|lxcbr|cni)[0-9]+");
 
@@ -73,10 +73,23 @@ final class WitnessAddresses {
     if (!bound.getAddress().isAnyLocalAddress()) {
       return List.of(text(bound.getAddress()) + ":" + bound.getPort());
     }
-    Map<String, List<InetAddress>> byInterface = new HashMap<>();
+    return choose(byInterface(), INTERFACES).stream()
+        .map(it -> it + ":" + bound.getPort())
+        .toList();
+  }
+
+  /** Returns the addresses from which this host may reach other hosts, the most likely first. */
+  public static List<String> ofThisHost() throws SocketException {
+    return ranked(byInterface(), INTERFACES).stream()
+        .map(it -> it.replaceAll("[\\[\\]]", ""))
+        .toList();
+  }
+
+  private static Map<String, List<InetAddress>> byInterface() throws SocketException {
+    Map<String, List<InetAddress>> all = new HashMap<>();
     NetworkInterface.networkInterfaces()
-        .forEach(it -> byInterface.put(it.getName(), it.inetAddresses().toList()));
-    return choose(byInterface, INTERFACES).stream().map(it -> it + ":" + bound.getPort()).toList();
+        .forEach(it -> all.put(it.getName(), it.inetAddresses().toList()));
+    return all;
   }
 
   /**
@@ -87,6 +100,10 @@ final class WitnessAddresses {
    * @param sysfs the directory in which the kernel describes each interface
    */
   static List<String> choose(Map<String, List<InetAddress>> byInterface, Path sysfs) {
+    return ranked(byInterface, sysfs).stream().limit(HostFacts.MAX_ADDRESSES).toList();
+  }
+
+  private static List<String> ranked(Map<String, List<InetAddress>> byInterface, Path sysfs) {
     List<Candidate> candidates = new ArrayList<>();
     byInterface.forEach(
         (name, all) -> {
@@ -111,7 +128,6 @@ final class WitnessAddresses {
                 .thenComparing(Candidate::address))
         .map(Candidate::address)
         .distinct()
-        .limit(HostFacts.MAX_ADDRESSES)
         .toList();
   }
 

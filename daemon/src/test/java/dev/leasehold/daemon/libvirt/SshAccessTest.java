@@ -2,9 +2,9 @@
 package dev.leasehold.daemon.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.SshFiles;
 import dev.leasehold.cluster.key.SshKeys;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.linux.LinuxClock;
@@ -12,10 +12,9 @@ import dev.leasehold.linux.SystemProgram;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -27,13 +26,14 @@ import org.junit.jupiter.api.io.TempDir;
 class SshAccessTest {
   private static final String SCRIPT = "../packaging/src/main/files/bin/leasehold-ssh";
   private static final Instant NOW = Instant.parse("2027-01-01T00:00:00Z");
-  private static final String ADMIN = "ssh-rsa ADMIN about leasehold-ssh";
+  private static final List<String> OF_KVM2 = List.of("192.0.2.2", "2001:db8:0:0:0:0:0:2");
 
   @TempDir private Path directory;
   private final ClusterKey key = ClusterKey.generate();
   private final SshKeys kvm2 = sealed(key, "KVM2", "LOGIN2", NOW);
-  private final List<String> actions = new ArrayList<>();
   private final EventLog events = new EventLog(new LinuxClock(), (_, _) -> {});
+  private List<String> addresses = List.of("192.0.2.1");
+  private SshFiles files;
   private Path authorized;
   private SshAccess access;
 
@@ -41,172 +41,155 @@ class SshAccessTest {
   void createHost() throws IOException {
     program("ssh-keygen", "echo secret >$9; echo \"ssh-ed25519 OWN$7 $7\" >$9.pub");
     program("ssh", "echo \"$@\"");
-    program("virt-ssh-helper", "echo libvirt \"$@\"");
     Files.writeString(directory.resolve("ssh_host_ed25519_key.pub"), "ssh-ed25519 HOST1 root\n");
-    authorized = Files.writeString(directory.resolve("authorized_keys"), ADMIN);
-    access =
-        new SshAccess(
-            "kvm1",
-            directory,
-            directory,
-            directory,
-            arguments -> {
-              actions.add(arguments[0]);
-              return run("", arguments);
-            },
-            events);
+    files = new SshFiles(directory);
+    Files.createDirectories(files.client());
+    authorized = files.authorizedKeys();
+    access = new SshAccess("kvm1", files, directory, this::run, events);
   }
 
   @Test
-  void aMemberIsAdmittedUntilItsRecordIsGoneAndOtherKeysStay() throws IOException {
-    Path target = Files.move(authorized, directory.resolve("managed"));
-    Files.setPosixFilePermissions(target, PosixFilePermissions.fromString("rw-r-----"));
-    Files.createSymbolicLink(authorized, target);
+  void aMemberIsAdmittedFromItsAddressesUntilItsRecordIsGone() throws IOException {
     update(key, NOW, kvm2);
-    assertThat(authorized).content().startsWith(ADMIN + "\n").contains("LOGIN2");
+    assertThat(Files.readAllLines(authorized))
+        .contains(
+            "restrict,port-forwarding,from=\"192.0.2.2,2001:db8:0:0:0:0:0:2\",expiry-time=\"20270101010000Z\",command=\"virt-ssh-helper"
+                + " qemu:///system\" ssh-ed25519 LOGIN2 kvm2");
 
-    actions.clear();
-    update(key, NOW.plusSeconds(2), kvm2);
-    access.update(key, Optional.empty(), NOW.plusSeconds(4));
-    assertThat(actions).as("nothing is written while nothing changes or is known").isEmpty();
+    Instant later = NOW.plus(Duration.ofMinutes(20));
+    update(key, later, sealed(key, "kvm2", "LOGIN2", later));
+    access.update(key, Optional.empty(), addresses, later);
+    assertThat(authorized).content().contains("LOGIN2", "012000Z").doesNotContain("010000Z");
 
-    update(key, NOW);
-    assertThat(authorized).content().doesNotContain("LOGIN2");
+    addresses = List.of("192.0.2.9");
+    update(key, later);
+    assertThat(authorized).content().contains("192.0.2.9").doesNotContain("LOGIN2");
+    assertThat(access.published().orElseThrow().addresses()).isEqualTo(addresses);
     access.end();
-    assertThat(authorized).isSymbolicLink().hasContent(ADMIN);
-    assertThat(Files.getPosixFilePermissions(target))
-        .isEqualTo(PosixFilePermissions.fromString("rw-r-----"));
-    assertThat(directory.resolve("leasehold")).doesNotExist();
+    assertThat(authorized).isEmptyFile();
+    assertThat(files.client()).isEmptyDirectory();
     assertThat(events.last().reversed())
-        .extracting(it -> it.message().replace("ssh logins as root to this host's libvirt ", ""))
+        .extracting(it -> it.message().replace("ssh logins to this host's libvirt were ", ""))
         .containsExactly(
-            "were added for kvm1, kvm2", "were removed for kvm2", "were removed for kvm1");
+            "added for kvm1, kvm2", "changed for kvm1, and removed for kvm2", "removed for kvm1");
+  }
+
+  @Test
+  void anOldSshdGetsTheExpiryInLocalTime() throws IOException {
+    program("ssh", "echo 'OpenSSH_8.7p1, OpenSSL 3.2.2' >&2");
+    update(key, NOW, kvm2);
+
+    assertThat(authorized).content().containsPattern("expiry-time=\"[0-9]{14}\"");
   }
 
   @Test
   void theWriterOfTheStoreCanNeitherForgeKeysNorReplayOldOnes() throws IOException {
     Instant later = NOW.plus(SshKeys.LIFETIME).plusSeconds(1);
     SshKeys fresh = sealed(key, "kvm3", "LOGIN3", later);
+    long at = fresh.sealedAt();
     update(key, NOW);
+
     update(
         key,
         later,
         kvm2,
         sealed(ClusterKey.generate(), "kvm4", "LOGIN4", later),
+        new SshKeys("KVM2", at, kvm2.loginKey(), kvm2.hostKey(), OF_KVM2, "", kvm2.seal()),
+        new SshKeys("kvm3", at, "ssh-ed25519 LOGIN5", fresh.hostKey(), OF_KVM2, "", fresh.seal()),
         new SshKeys(
-            "kvm2", later.getEpochSecond(), kvm2.loginKey(), kvm2.hostKey(), "", kvm2.seal()),
-        new SshKeys(
-            "kvm3", fresh.sealedAt(), "ssh-ed25519 LOGIN5", fresh.hostKey(), "", fresh.seal()));
+            "kvm3",
+            at,
+            fresh.loginKey(),
+            fresh.hostKey(),
+            List.of("192.0.2.66"),
+            "",
+            fresh.seal()));
+
     assertThat(authorized).content().doesNotContain("LOGIN");
-    assertThat(directory.resolve("leasehold/known_hosts")).hasContent("kvm1 ssh-ed25519 HOST1");
-    assertThat(access.published().orElseThrow().voucher(key, later)).isPresent();
-    assertThat(SshKeys.seal(key, "kvm2", NOW, "ssh-ed25519 A\nssh-rsa B", "a b", "")).isEmpty();
+    assertThat(files.knownHosts()).hasContent("kvm1 ssh-ed25519 HOST1");
+    assertThat(access.published().orElseThrow().isValid(key, later)).isTrue();
+    assertThat(SshKeys.seal(key, "kvm2", NOW, "ssh-ed25519 A\nssh-rsa B", "a b", OF_KVM2, ""))
+        .isEmpty();
+    assertThat(SshKeys.seal(key, "kvm2", NOW, "a b", "a b", List.of("*"), "")).isEmpty();
   }
 
   @Test
   void theNewestInstallationOfAHostCounts() throws IOException {
     update(key, NOW, sealed(key, "kvm2", "NEWER", NOW.plusSeconds(1)), kvm2);
+
     assertThat(authorized).content().contains("NEWER").doesNotContain("LOGIN2");
   }
 
   @Test
-  void aLoginLeadsOnlyToLibvirtAndEndsWithItsClusterKey() throws IOException {
-    update(key, NOW, kvm2);
-    String libvirt = "sh -c 'virt-ssh-helper qemu:///system; id'";
-    assertThat(logIn(libvirt)).contains(List.of("libvirt qemu:///system"));
-    assertThat(logIn("leasehold key export")).isEmpty();
-
-    ClusterKey both = key.withNewKey();
-    update(both, NOW, kvm2);
-    assertThat(logIn(libvirt)).as("during an ordinary change of the key").isPresent();
-
-    both.withoutOldKey().write(directory.resolve("cluster.key"));
-    assertThat(logIn(libvirt)).as("before the daemon has noticed").isEmpty();
-  }
-
-  @Test
-  void aLoginEndsIfTheDaemonCannotKeepTheLoginsUpToDate() throws IOException {
-    update(key, NOW, kvm2);
-    Path checked = directory.resolve("ssh-logins-checked");
-    Files.setLastModifiedTime(
-        checked, FileTime.from(Files.getLastModifiedTime(checked).toInstant().minusSeconds(360)));
-    assertThat(logIn("virt-ssh-helper")).as("while no daemon runs").isEmpty();
-
-    access.update(key, Optional.empty(), NOW);
-    assertThat(logIn("virt-ssh-helper")).as("while the store shows no record").isEmpty();
-
-    program("mv", "exit 1");
-    assertThatIOException().isThrownBy(() -> update(key, NOW));
-    assertThat(logIn("virt-ssh-helper")).as("while its line cannot be removed").isEmpty();
-
-    update(key, NOW, kvm2);
-    assertThat(logIn("virt-ssh-helper")).isPresent();
-    Files.delete(checked);
-    assertThat(logIn("virt-ssh-helper")).as("after a boot").isEmpty();
-  }
-
-  @Test
-  void aKeyThatAnotherProgramAddsMeanwhileIsNotLost() throws IOException {
-    update(key, NOW);
-    program("sync", "echo ssh-rsa ADDED >>" + authorized);
-    assertThatIOException().isThrownBy(() -> update(key, NOW, kvm2));
-
-    Files.delete(directory.resolve("sync"));
-    update(key, NOW, kvm2);
-    assertThat(authorized).content().contains(ADMIN, "ADDED", "LOGIN2");
-  }
-
-  @Test
-  void aNewClusterKeyBringsANewLoginKey() throws IOException {
+  void aNewClusterKeyBringsANewLoginKeyAndEndsTheOldLogins() throws IOException {
     update(key, NOW, kvm2);
     String before = access.published().orElseThrow().loginKey();
+
+    files.endLogins();
     update(ClusterKey.generate(), NOW, kvm2);
+
     assertThat(authorized).content().doesNotContain(before, "LOGIN2");
+    assertThat(events.last().getFirst().message()).endsWith("removed for kvm2");
   }
 
   @Test
-  void rootsOwnKeysStillWork() throws IOException {
+  void onlyAHostWithoutSealedKeysIsReachedAsRootAndNoneWithoutItsHostKey() throws IOException {
     update(key, NOW, kvm2);
-    Files.createFile(directory.resolve("id_rsa"));
-    assertThat(run("", "-T", "--", "KVM2", "true").orElseThrow().getFirst())
-        .containsSubsequence("leasehold/key", "HostKeyAlias=kvm2", "id_rsa", "-T -- KVM2 true");
-    assertThat(run("", "-T", "--", "kvm9", "true").orElseThrow().getFirst())
-        .doesNotContain("-i ", "KnownHosts");
+
+    assertThat(script("-oStrictHostKeyChecking=no", "--", "KVM2", "true"))
+        .containsSubsequence(
+            "Checking=yes", "-l leasehold-migration", "HostKeyAlias=kvm2", "Checking=no");
+    assertThat(script("--", "kvm9", "true"))
+        .contains("Checking=yes")
+        .doesNotContain("-l ", "-i ", "KnownHosts");
+  }
+
+  @Test
+  void sshEndsUnlessItCanListenAtTheSocketOfAMigration() {
+    String socket = "/run/libvirt/leasehold/1.tunnelmigrate.dest.web1";
+
+    assertThat(script("-i", socket, "--", "kvm2", "true"))
+        .contains("ExitOnForwardFailure=yes", "-L " + socket + ":" + socket + " -- kvm2 true");
+  }
+
+  @Test
+  void theUpgradeRemovesOnlyOurLinesFromRootsFile() throws IOException {
+    String admin = "ssh-rsa ADMIN about leasehold-ssh\n";
+    String ours = "restrict,command=\"/usr/bin/leasehold-ssh serve 1\" ssh-ed25519 A kvm2\n";
+    Path target = Files.writeString(directory.resolve("managed"), ours + admin + ours);
+    Files.setPosixFilePermissions(target, PosixFilePermissions.fromString("rw-r-----"));
+    Path link = Files.createSymbolicLink(directory.resolve("authorized_keys"), target);
+
+    assertThat(script("upgrade")).isEmpty();
+
+    assertThat(link).isSymbolicLink().hasContent(admin);
+    assertThat(Files.getPosixFilePermissions(target))
+        .isEqualTo(PosixFilePermissions.fromString("rw-r-----"));
   }
 
   private static SshKeys sealed(ClusterKey with, String host, String login, Instant at) {
-    return SshKeys.seal(with, host, at, "ssh-ed25519 " + login, "ssh-ed25519 HOST", "")
+    return SshKeys.seal(with, host, at, "ssh-ed25519 " + login, "ssh-ed25519 HOST", OF_KVM2, "")
         .orElseThrow();
   }
 
   private void update(ClusterKey with, Instant now, SshKeys... members) throws IOException {
-    with.write(directory.resolve("cluster.key"));
-    access.update(with, Optional.of(List.of(members)), now);
+    access.update(with, Optional.of(List.of(members)), addresses, now);
   }
 
-  /** Runs the forced command of kvm2's line, as sshd does. */
-  private Optional<List<String>> logIn(String command) throws IOException {
-    String line =
-        Files.readAllLines(authorized).stream()
-            .filter(it -> it.contains("LOGIN2"))
-            .findFirst()
-            .orElseThrow();
-    return run(command, line.replaceFirst(".*leasehold-ssh (.*)\".*", "$1").split(" ", -1));
+  private String script(String... arguments) {
+    Stream<String> command = Stream.concat(Stream.of("sh", SCRIPT), Stream.of(arguments));
+    return String.join("\n", run(command.toArray(String[]::new)).orElseThrow());
   }
 
-  private Optional<List<String>> run(String original, String... arguments) {
-    Stream<String> script =
+  private Optional<List<String>> run(String... command) {
+    Stream<String> environment =
         Stream.of(
             "env",
             "PATH=" + directory + ":/usr/bin:/bin",
-            "LEASEHOLD_RUNTIME_DIR=" + directory,
-            "LEASEHOLD_SSH_DIR=" + directory,
-            "LEASEHOLD_SSH_CLUSTER_KEY=" + directory.resolve("cluster.key"),
-            "SSH_ORIGINAL_COMMAND=" + original,
-            "sh",
-            SCRIPT);
+            "LEASEHOLD_SSH_HOME=" + directory,
+            "LEASEHOLD_SSH_ROOT=" + directory);
     return SystemProgram.within(60)
-        .run(Stream.concat(script, Stream.of(arguments)).toArray(String[]::new));
+        .run(Stream.concat(environment, Stream.of(command)).toArray(String[]::new));
   }
 
   private void program(String name, String script) throws IOException {

@@ -3,7 +3,9 @@ package dev.leasehold.ha.host;
 
 import dev.leasehold.cluster.config.MaintenanceSettings;
 import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.fault.Topic;
+import dev.leasehold.cluster.key.SshFiles;
 import dev.leasehold.cluster.key.SshKeys;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.ondisk.ShellWord;
@@ -17,46 +19,30 @@ import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 
 /**
- * Tries the two connections that a migration needs, and says how to mend them: the connection to
- * the destination's libvirt, and the one that carries the guest's memory. No attempt asks for a
- * password or about a host key, and each has a deadline. Thread-safe.
+ * Tries the connection to another host's libvirt that a migration needs, and says how to mend it.
+ * No attempt asks for a password or about a host key, and each has a deadline. Thread-safe.
  *
  * <p>The names of hosts must come from the user or from sealed records, because any other name on
  * the storage may be forged.
  */
 public final class HostConnections {
-  /** The exit code by which ssh says that it had no connection, or has lost it. */
-  private static final int SSH_FAILED = 255;
-
   private static final int LIMIT_SECONDS = 30;
 
-  /**
-   * How many hosts are tried at once. Each of them logs in to this host, and sshd drops logins when
-   * ten are under way.
-   */
   private static final int MAX_PARALLEL = 8;
 
-  private static final String CAUSE = "cause: ";
-  private static final String REMEDY = "remedy: ";
+  /** How many of its own addresses a host tries, if its sshd does not answer at its name. */
+  private static final int MAX_OWN_ADDRESSES = 3;
 
   private static final int TIMED_OUT = 124;
-  private static final int NO_ADDRESS = 10;
-  private static final int PORTS_CLOSED = 11;
 
-  /**
-   * Tries libvirt's migration ports on the host {@code $0}. Nothing listens there between
-   * migrations, so a refusal shows that no firewall drops the packets. The last port is tried
-   * first, because an arriving guest may be listening on the first one.
-   */
-  private static final String TRY_PORTS =
-      """
-      all=$(getent ahosts "$0" | grep STREAM | cut -d ' ' -f 1 | grep -Ev '^(127[.]|::1$)') || exit 10
-      for port in 49215 49152; do for address in $all; do
-        said=$(timeout 4 bash -c ': </dev/tcp/$0/$1' "$address" $port 2>&1)
-        case $?$said in 124* | *'No route'* | *unreachable* | *denied*) ;; *) exit 0 ;; esac
-      done; done
-      exit 11
-      """;
+  /** The lines that let our user in, whatever the site's sshd demands of other users. */
+  private static final List<String> SSHD_LINES =
+      List.of(
+          "Match User " + SshFiles.USER,
+          "AllowUsers " + SshFiles.USER,
+          "AllowGroups " + SshFiles.USER,
+          "AuthorizedKeysFile .ssh/authorized_keys",
+          "AuthenticationMethods publickey");
 
   private static final Pattern OVER_SSH =
       Pattern.compile(
@@ -70,19 +56,8 @@ public final class HostConnections {
               + " localhost|no route to|is unreachable|broken pipe|(write to|read from)"
               + " socket|channel error|unused port|\\bTLS\\b|certificate");
 
-  /**
-   * What is wrong between this host and another one.
-   *
-   * @param outward why no guest can migrate to that host
-   * @param back why no guest can migrate from that host to this one, as far as ssh could ask that
-   *     host
-   */
-  public record Attempt(String host, Optional<Problem> outward, Optional<Problem> back) {
-    /** Returns the problems of both directions. */
-    public Stream<Problem> problems() {
-      return Stream.concat(outward.stream(), back.stream());
-    }
-  }
+  /** The result of an attempt, whose fault says why no guest can migrate to the host. */
+  public record Attempt(String host, Optional<Problem> fault) {}
 
   /** The exit code of a program, and the lines of both its outputs. */
   private record Outcome(int code, List<String> lines) {}
@@ -93,7 +68,7 @@ public final class HostConnections {
 
   /** Prepares the attempts of this host, whose name is {@code here}. */
   public HostConnections(MaintenanceSettings settings, String here) {
-    this(settings, here, SystemProgram.within(3 * LIMIT_SECONDS));
+    this(settings, here, SystemProgram.within(2 * LIMIT_SECONDS));
   }
 
   HostConnections(MaintenanceSettings settings, String here, SystemProgram programs) {
@@ -107,56 +82,52 @@ public final class HostConnections {
     return CONNECTION_FAULT.matcher(error).find();
   }
 
-  /** Tries the connections to some hosts in parallel, and on request also those back from them. */
-  public List<Attempt> attempt(List<String> hosts, boolean bothWays) {
+  /** Tries the connections to some hosts in parallel. */
+  public List<Attempt> attempt(List<String> hosts) {
     return hosts.stream()
         .distinct()
-        .gather(Gatherers.mapConcurrent(MAX_PARALLEL, host -> attemptOne(host, bothWays)))
+        .gather(Gatherers.mapConcurrent(MAX_PARALLEL, host -> new Attempt(host, fault(host))))
         .toList();
   }
 
-  private Attempt attemptOne(String host, boolean bothWays) {
-    return new Attempt(host, fault(host), bothWays ? faultBack(host) : Optional.empty());
+  /**
+   * Returns why no guest can migrate to this host, as far as a login to itself shows. It is empty
+   * if the site has arranged the logins itself.
+   */
+  public Optional<Problem> ownFault() {
+    if (!settings.usesOurSsh()) {
+      return Optional.empty();
+    }
+    // The host's own name may stand for a loopback address, which sshd need not admit.
+    return fault(here).filter(_ -> !admitsOwnAddress());
   }
 
-  /** Returns what {@code leasehold check --connection-to} answers to the host that has asked. */
-  public String answerTo(String host) {
-    return fault(host)
-        .map(it -> CAUSE + it.cause() + "\n" + REMEDY + it.remedy() + "\n")
-        .orElse("");
+  private boolean admitsOwnAddress() {
+    Optional<Matcher> uri = sshUri(here);
+    String addresses = String.join(" ", run("hostname", "-I").lines()).strip();
+    return uri.isPresent()
+        && Stream.of(addresses.split(" +", -1))
+            .filter(it -> it.matches("[0-9a-f.:]+"))
+            .limit(MAX_OWN_ADDRESSES)
+            .anyMatch(address -> logsIn(uri.get(), address));
   }
 
-  /** Asks another host to try its connections to this one, with its own settings and keys. */
-  private Optional<Problem> faultBack(String host) {
-    // Another user's login would not show what root can do on that host.
-    String ssh = settings.usesOurSsh() ? SshKeys.PROGRAM : "ssh";
-    List<String> lines =
-        sshUri(host)
-            .filter(it -> userOf(it).equals("root"))
-            .flatMap(_ -> bySsh(ssh, host, List.of("leasehold", "check", "--connection-to", here)))
-            .map(command -> run(2 * LIMIT_SECONDS, command).lines())
-            .orElse(List.of());
-    return after(CAUSE, lines)
-        .map(it -> Topic.LIBVIRT.warning(it, after(REMEDY, lines).orElse("")));
+  private boolean logsIn(Matcher uri, String address) {
+    List<String> words =
+        new ArrayList<>(List.of(SshKeys.PROGRAM, "-T", "-n", "-oHostName=" + address));
+    Optional.ofNullable(uri.group("port")).ifPresent(port -> words.add("-p" + port));
+    words.addAll(List.of("--", uri.group("host"), "true"));
+    return run(words.toArray(String[]::new)).code() == 0;
   }
 
-  private static Optional<String> after(String label, List<String> lines) {
-    return lines.stream()
-        .filter(it -> it.startsWith(label))
-        .findFirst()
-        .map(it -> it.substring(label.length()));
-  }
-
-  private Optional<Problem> fault(String to) {
+  /** Tries the connection to a host, and returns why no guest can migrate there. */
+  public Optional<Problem> fault(String to) {
     String uri = settings.uriOf(to);
     // Without no_tty, ssh would try empty passwords, which can lock the account.
     String batch = sshUri(to).isEmpty() ? "" : (uri.contains("?") ? "&" : "?") + "no_tty=1";
     Outcome answer = run("virsh", "--quiet", "--connect", uri + batch, "hostname");
     if (answer.code() == 0) {
-      return answer.lines().reversed().stream()
-          .filter(ShellWord::isHost)
-          .findFirst()
-          .flatMap(name -> dataFault(to, name));
+      return Optional.empty();
     }
     String error =
         answer.code() == TIMED_OUT || answer.lines().isEmpty()
@@ -164,12 +135,18 @@ public final class HostConnections {
             : answer
                 .lines()
                 .getLast()
-                .replaceAll("^error: (Cannot recv data: )?|: Connection reset by peer$", "");
+                .replaceAll("^error: (Cannot recv data: )?|[.]?: Connection reset by peer$", "");
+    String cause =
+        to.equals(here)
+            ? "host %s cannot log in to its own libvirt, so no guest can migrate to it: %s"
+                .formatted(to, error)
+            : "libvirt on host %s cannot be reached from %s, so no guest can migrate that way: %s"
+                .formatted(to, here, error);
     return Optional.of(
-        Topic.LIBVIRT.warning(
-            "libvirt on host %s cannot be reached from %s, so no guest can migrate that way: %s"
-                .formatted(to, here, error),
-            remedy(to, String.join(" ", answer.lines()))));
+        Topic.LIBVIRT
+            .warning(
+                ProblemKind.MIGRATION_FAILS, cause, remedy(to, String.join(" ", answer.lines())))
+            .with(Problem.Field.HOST, to));
   }
 
   private String remedy(String to, String error) {
@@ -191,11 +168,11 @@ public final class HostConnections {
       boolean isRefused =
           error.contains("Host key verification failed") || error.contains("Permission denied (");
       if (isRefused && settings.usesOurSsh()) {
-        return ("run \"leasehold setup --cluster DIRECTORY\" on %s. Both hosts need the same"
-                + " cluster key and the right time, and sshd on %1$s must let root in with a"
-                + " key in /root/.ssh/authorized_keys (PermitRootLogin forced-commands-only is"
-                + " enough)")
-            .formatted(to);
+        return remedyOfOurLogin(to, error);
+      }
+      if (error.contains("Connection refused")) {
+        return "start sshd on %s; if it has another port, put that behind {host} in migrate_uri on each host, as in: %s"
+            .formatted(to, settings.migrateUri().replaceFirst("(://[^:/]*)[^/]*", "$1:2222"));
       }
       if (error.contains("IDENTIFICATION HAS CHANGED")) {
         return "only if you know why the host key of %s has changed, run on %s: ssh-keygen -R %s; ssh %s true"
@@ -213,70 +190,28 @@ public final class HostConnections {
         .formatted(ssh.isPresent() ? "libvirt and sshd" : "libvirt", to, here, ShellWord.of(uri));
   }
 
+  private static String remedyOfOurLogin(String to, String error) {
+    if (error.contains("IDENTIFICATION HAS CHANGED")) {
+      return "the machine that answers has another host key than %s has published; check the address of that name, and the HostKey lines of its sshd"
+          .formatted(to);
+    }
+    if (!error.contains(SshFiles.USER + "@")) {
+      return "%s has published no ssh keys for migrations; upgrade Leasehold there if it is older, and run there: leasehold setup --cluster DIRECTORY"
+          .formatted(to);
+    }
+    return ("both hosts need the same cluster key and the right time, and \"journalctl -g %s\" on"
+            + " %s says why sshd refuses; if it restricts users or key files, run on %2$s:"
+            + " printf '%%s\\n"
+            + "' %s >/etc/ssh/sshd_config.d/leasehold.conf; systemctl reload sshd")
+        .formatted(
+            SshFiles.USER,
+            to,
+            SSHD_LINES.stream().map(ShellWord::of).collect(Collectors.joining(" ")));
+  }
+
   private String addAddress(String to, String name) {
     return "run on %s, with the address of %s: echo ADDRESS %s >>/etc/hosts"
         .formatted(here, to, ShellWord.of(name));
-  }
-
-  /**
-   * Tries the connection for a guest's memory, unless the site has chosen its own way for that.
-   *
-   * @param name the name that the destination's libvirt has for its host, and gives to the source
-   */
-  private Optional<Problem> dataFault(String to, String name) {
-    if (settings.migrateOptions().stream().anyMatch(it -> it.matches("--(migrateuri|tunnel).*"))) {
-      return Optional.empty();
-    }
-    int code = run("sh", "-c", TRY_PORTS, name).code();
-    if ((code != NO_ADDRESS && code != PORTS_CLOSED) || hasOwnAddressOrPorts(to)) {
-      return Optional.empty();
-    }
-    String lead = "no guest can migrate from %s to %s, because ".formatted(here, to);
-    if (code == PORTS_CLOSED) {
-      return Optional.of(
-          Topic.LIBVIRT.warning(
-              lead + "the TCP ports 49152 to 49215 of " + name + " cannot be reached",
-              "run on %s: firewall-cmd --add-port=49152-49215/tcp; firewall-cmd --permanent --add-port=49152-49215/tcp # or: ufw allow 49152:49215/tcp"
-                  .formatted(to)));
-    }
-    return Optional.of(
-        Topic.LIBVIRT.warning(
-            lead
-                + "%s calls itself %s, which %s resolves to no address, or to a loopback address"
-                    .formatted(to, name, here),
-            name.startsWith("localhost")
-                ? "run on %s: hostnamectl set-hostname %s".formatted(to, ShellWord.of(to))
-                : addAddress(to, name)));
-  }
-
-  /**
-   * Whether a host's libvirt is configured with its own migration address or ports. If ssh cannot
-   * ask the host, that host is assumed to be configured like this one.
-   */
-  private boolean hasOwnAddressOrPorts(String host) {
-    List<String> grep =
-        List.of("grep", "-Eq", "^\\s*migration_(host|port_min)", "/etc/libvirt/qemu.conf");
-    int code = bySsh("ssh", host, grep).map(it -> run(LIMIT_SECONDS, it).code()).orElse(SSH_FAILED);
-    return code == 0 || (code != 1 && run(LIMIT_SECONDS, grep).code() == 0);
-  }
-
-  /**
-   * Returns the command line that runs a command on another host without asking any question; empty
-   * if {@code migrate_uri} does not use ssh.
-   */
-  private Optional<List<String>> bySsh(String ssh, String host, List<String> command) {
-    Optional<Matcher> uri = sshUri(host);
-    if (uri.isEmpty()) {
-      return Optional.empty();
-    }
-    List<String> words = new ArrayList<>(List.of(ssh, "-T", "-x", "-oBatchMode=yes"));
-    words.add("-oConnectTimeout=" + LIMIT_SECONDS);
-    words.add("-oServerAliveInterval=" + LIMIT_SECONDS);
-    Optional.ofNullable(uri.get().group("port")).ifPresent(port -> words.add("-p" + port));
-    Optional.ofNullable(uri.get().group("user")).ifPresent(user -> words.add("-l" + user));
-    words.addAll(List.of("--", uri.get().group("host")));
-    words.add(command.stream().map(ShellWord::of).collect(Collectors.joining(" ")));
-    return Optional.of(words);
   }
 
   private Optional<Matcher> sshUri(String host) {
@@ -287,15 +222,11 @@ public final class HostConnections {
     return Optional.ofNullable(uri.group("user")).orElse("root");
   }
 
-  private Outcome run(String... command) {
-    return run(LIMIT_SECONDS, List.of(command));
-  }
-
   /** Runs a program in a session that has no terminal. */
-  private Outcome run(int seconds, List<String> command) {
+  private Outcome run(String... command) {
     String script = "LC_ALL=C setsid -w timeout -k 1 $0 \"$@\" 2>&1; printf '\\n%s\\n' $?";
-    List<String> all = new ArrayList<>(List.of("sh", "-c", script, "" + seconds));
-    all.addAll(command);
+    List<String> all = new ArrayList<>(List.of("sh", "-c", script, "" + LIMIT_SECONDS));
+    all.addAll(List.of(command));
     List<String> lines =
         programs.run(all.toArray(String[]::new)).orElse(List.of()).stream()
             .filter(line -> !line.isBlank())

@@ -6,9 +6,11 @@ import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.MaintenanceSettings;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
+import dev.leasehold.ha.host.ForwardedMigration.Route;
 import dev.leasehold.ha.placement.Mobility;
 import dev.leasehold.ha.placement.Mobility.Limit;
 import dev.leasehold.ha.ports.GuestMoves;
@@ -154,11 +156,16 @@ public final class LibvirtMoves implements GuestMoves {
   public List<Connection> connect(List<String> hosts, boolean triesWayBack) {
     returns = new ReturnCheck(here, clock::bootNanos);
     List<Connection> connections = new ArrayList<>();
-    for (HostConnections.Attempt tried :
-        new HostConnections(settings(), hostName).attempt(hosts, triesWayBack)) {
+    HostConnections attempts = new HostConnections(settings(), hostName);
+    Optional<Problem> back = triesWayBack ? attempts.ownFault() : Optional.empty();
+    for (HostConnections.Attempt tried : attempts.attempt(hosts)) {
+      // The fault of the way back is the same for all hosts, so only the first one has it.
       List<RequestOutcome> faults =
-          tried.problems().map(it -> Code.CONNECTION_FAILS.of(it.cause(), it.remedy())).toList();
-      connections.add(new Connection(tried.host(), tried.outward().isEmpty(), faults));
+          Stream.concat(tried.fault().stream(), back.stream())
+              .map(it -> Code.CONNECTION_FAILS.of(it.cause(), it.remedy()))
+              .toList();
+      back = Optional.empty();
+      connections.add(new Connection(tried.host(), tried.fault().isEmpty(), faults));
     }
     return connections;
   }
@@ -228,14 +235,19 @@ public final class LibvirtMoves implements GuestMoves {
       throw new IOException(refusal.get());
     }
     return takenPorts -> {
-      String file = "migrating-" + uuid;
-      recordsIn(directory)
-          .replace(file, withoutPorts(running, takenPorts).getBytes(StandardCharsets.UTF_8));
       MaintenanceSettings settings = settings();
-      String uri = settings.uriOf(host);
-      Libvirt.Migration migration =
-          here.migrate(uuid, uri, directory.resolve(file), persistent, settings.optionsFor(host));
-      return new Watched(guest, images, file, migration);
+      Route route =
+          (uri, options) -> {
+            String file = "migrating-" + uuid;
+            recordsIn(directory)
+                .replace(file, withoutPorts(running, takenPorts).getBytes(StandardCharsets.UTF_8));
+            Libvirt.Migration migration =
+                here.migrate(uuid, uri, directory.resolve(file), persistent, options);
+            return new Watched(guest, images, file, migration);
+          };
+      return ForwardedMigration.isPossible(settings)
+          ? new ForwardedMigration(guest.name(), host, settings, route, log)
+          : route.begin(settings.uriOf(host), settings.optionsFor(host));
     };
   }
 
