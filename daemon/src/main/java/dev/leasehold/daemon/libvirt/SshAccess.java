@@ -4,6 +4,7 @@ package dev.leasehold.daemon.libvirt;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.SshFiles;
 import dev.leasehold.cluster.key.SshKeys;
+import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.linux.SystemProgram;
@@ -12,8 +13,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -189,12 +188,11 @@ final class SshAccess {
         hostKey.orElseThrow(
             () -> new IOException(sshdDirectory + " has no Ed25519 or ECDSA key of sshd"));
     Optional<SshKeys> current =
-        published.filter(
-            it ->
-                sealedWith.equals(key.ids())
-                    && it.age(now).compareTo(RESEAL_AFTER) < 0
-                    && List.of(it.loginKey(), it.hostKey(), it.addresses(), it.admitted())
-                        .equals(List.of(loginKey, sshdKey, addresses, admitted)));
+        published.filter(it ->
+            sealedWith.equals(key.ids())
+                && it.age(now).compareTo(RESEAL_AFTER) < 0
+                && List.of(it.loginKey(), it.hostKey(), it.addresses(), it.admitted())
+                    .equals(List.of(loginKey, sshdKey, addresses, admitted)));
     published =
         current.or(() -> SshKeys.seal(key, host, now, loginKey, sshdKey, addresses, admitted));
     sealedWith = key.ids();
@@ -243,10 +241,8 @@ final class SshAccess {
   /** sshd reads the logins with the rights of their user, and must never see half of them. */
   private static void replace(Path file, List<String> lines) throws IOException {
     if (!linesOf(file).equals(lines)) {
-      Path next = file.resolveSibling("next");
-      Files.write(next, lines, StandardCharsets.ISO_8859_1);
-      Files.setPosixFilePermissions(next, PosixFilePermissions.fromString("rw-r--r--"));
-      Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+      String text = lines.stream().map(line -> line + "\n").collect(Collectors.joining());
+      AtomicFile.replace(file, text.getBytes(StandardCharsets.ISO_8859_1), 0644);
     }
   }
 
