@@ -77,12 +77,11 @@
     <archunit.version>1.5.1</archunit.version>
     <assertj.version>3.27.7</assertj.version>
     <errorprone.version>2.54.0</errorprone.version>
-    <!-- Spotless 3.11.0 cannot call version 1.37.0. -->
-    <googleJavaFormat.version>1.36.1</googleJavaFormat.version>
-    <jackson.version>2.23.1</jackson.version>
+    <googleJavaFormat.version>2.0.0</googleJavaFormat.version>
+    <jackson.version>3.3.1</jackson.version>
     <jazzer.version>0.30.0</jazzer.version>
     <jdeb.version>1.15</jdeb.version>
-    <jsonSchemaValidator.version>2.0.8</jsonSchemaValidator.version>
+    <jsonSchemaValidator.version>3.0.9</jsonSchemaValidator.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
     <nullaway.version>0.14.4</nullaway.version>
@@ -96,7 +95,7 @@
     <plugin.dependency.version>3.11.0</plugin.dependency.version>
     <plugin.deploy.version>3.2.0</plugin.deploy.version>
     <plugin.enforcer.version>3.8.0</plugin.enforcer.version>
-    <plugin.exec.version>3.8.0</plugin.exec.version>
+    <plugin.exec.version>3.8.1</plugin.exec.version>
     <plugin.flatten.version>1.10.2</plugin.flatten.version>
     <plugin.install.version>3.2.0</plugin.install.version>
     <plugin.jacoco.version>0.8.16</plugin.jacoco.version>
@@ -107,7 +106,7 @@
     <plugin.shade.version>3.6.2</plugin.shade.version>
     <plugin.source.version>3.5.0</plugin.source.version>
     <plugin.spotless.version>3.12.0</plugin.spotless.version>
-    <plugin.surefire.version>3.5.6</plugin.surefire.version>
+    <plugin.surefire.version>3.7.0</plugin.surefire.version>
   </properties>
 
   <dependencyManagement>
@@ -213,18 +212,13 @@
         <version>${project.version}</version>
       </dependency>
       <dependency>
-        <groupId>com.fasterxml.jackson.core</groupId>
+        <groupId>tools.jackson.core</groupId>
         <artifactId>jackson-databind</artifactId>
         <version>${jackson.version}</version>
       </dependency>
       <dependency>
-        <groupId>com.fasterxml.jackson.core</groupId>
+        <groupId>tools.jackson.core</groupId>
         <artifactId>jackson-core</artifactId>
-        <version>${jackson.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>com.fasterxml.jackson.datatype</groupId>
-        <artifactId>jackson-datatype-jdk8</artifactId>
         <version>${jackson.version}</version>
       </dependency>
       <dependency>
@@ -352,7 +346,7 @@
             <configuration>
               <rules>
                 <requireMavenVersion>
-                  <version>[3.9.6,4)</version>
+                  <version>[3.10,4)</version>
                   <message>Build with ./mvnw: it brings the Maven that this build is made for.</message>
                 </requireMavenVersion>
                 <requireJavaVersion>

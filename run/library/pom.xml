@@ -28,11 +28,7 @@
         </exclusion>
         <exclusion>
           <!-- The library neither reads nor writes JSON. -->
-          <groupId>com.fasterxml.jackson.core</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-        <exclusion>
-          <groupId>com.fasterxml.jackson.datatype</groupId>
+          <groupId>tools.jackson.core</groupId>
           <artifactId>*</artifactId>
         </exclusion>
       </exclusions>

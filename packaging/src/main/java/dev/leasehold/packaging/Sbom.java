@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.packaging;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.leasehold.report.json.Json;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The software bill of materials (SBOM) of a package, for scanners, in CycloneDX 1.6. */
 record Sbom(Release release) {

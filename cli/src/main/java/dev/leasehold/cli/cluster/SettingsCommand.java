@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.leasehold.cli.local.Audited;
 import dev.leasehold.cli.local.WatchedRead;
 import dev.leasehold.cli.view.StatusText;
@@ -57,6 +56,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.node.ObjectNode;
 
 /** {@code leasehold settings}: shows or changes the settings that all hosts share. */
 @Command(

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.dump;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.leasehold.console.Printable;
 import java.util.Map;
 import java.util.stream.Collectors;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Renders JSON as indented {@code name: value} lines for people; items of a list start with a dash.
@@ -48,6 +48,6 @@ final class TextWriter {
   }
 
   private static String scalar(JsonNode value) {
-    return value.isBoolean() ? value.asBoolean() ? "yes" : "no" : Printable.line(value.asText());
+    return value.isBoolean() ? value.asBoolean() ? "yes" : "no" : Printable.line(value.asString());
   }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cli.local.Reports;
 import dev.leasehold.cluster.config.ConfigFiles;
@@ -33,6 +32,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.node.ObjectNode;
 
 /** {@code leasehold status}: shows whether all guests run, and the problems, hosts and guests. */
 @Command(

@@ -4,22 +4,8 @@ package dev.leasehold.report.json;
 import com.fasterxml.jackson.annotation.JsonAutoDetect;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
-import com.fasterxml.jackson.annotation.PropertyAccessor;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.util.DefaultIndenter;
-import com.fasterxml.jackson.core.util.DefaultPrettyPrinter;
-import com.fasterxml.jackson.core.util.Separators;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.MapperFeature;
-import com.fasterxml.jackson.databind.ObjectWriter;
-import com.fasterxml.jackson.databind.PropertyNamingStrategies;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import dev.leasehold.cluster.state.StoredTime;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.nio.file.Path;
@@ -28,6 +14,17 @@ import java.time.Instant;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.util.DefaultIndenter;
+import tools.jackson.core.util.DefaultPrettyPrinter;
+import tools.jackson.core.util.Separators;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.MapperFeature;
+import tools.jackson.databind.ObjectWriter;
+import tools.jackson.databind.PropertyNamingStrategies;
+import tools.jackson.databind.cfg.EnumFeature;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Writes and parses records as JSON. A component {@code leaseDir} is the member {@code lease_dir}.
@@ -38,7 +35,7 @@ public final class Json {
   private static final DefaultPrettyPrinter INDENTED =
       new DefaultPrettyPrinter(
               Separators.createDefaultInstance()
-                  .withObjectFieldValueSpacing(Separators.Spacing.AFTER)
+                  .withObjectNameValueSpacing(Separators.Spacing.AFTER)
                   .withObjectEmptySeparator("")
                   .withArrayEmptySeparator(""))
           .withArrayIndenter(new DefaultIndenter());
@@ -64,17 +61,19 @@ public final class Json {
         seconds -> Duration.ofNanos(Math.round(seconds.doubleValue() * 1e9)));
     ReportJson.addTo(forms);
     return JsonMapper.builder()
-        .addModules(new Jdk8Module(), forms)
+        .addModule(forms)
+        .disable(MapperFeature.SORT_PROPERTIES_ALPHABETICALLY)
+        // An enum's toString() is for people.
+        .disable(EnumFeature.READ_ENUMS_USING_TO_STRING)
         .propertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE)
         // A method such as isOk() is no component of its record.
-        .visibility(PropertyAccessor.IS_GETTER, JsonAutoDetect.Visibility.NONE)
-        .defaultSetterInfo(JsonSetter.Value.construct(Nulls.FAIL, Nulls.FAIL))
+        .changeDefaultVisibility(it -> it.withIsGetterVisibility(JsonAutoDetect.Visibility.NONE))
+        .changeDefaultNullHandling(_ -> JsonSetter.Value.construct(Nulls.FAIL, Nulls.FAIL))
         .withConfigOverride(
-            Optional.class, it -> it.setSetterInfo(JsonSetter.Value.forValueNulls(Nulls.AS_EMPTY)))
+            Optional.class,
+            it -> it.setNullHandling(JsonSetter.Value.forValueNulls(Nulls.AS_EMPTY)))
         .enable(MapperFeature.ACCEPT_CASE_INSENSITIVE_ENUMS)
-        .enable(DeserializationFeature.READ_UNKNOWN_ENUM_VALUES_USING_DEFAULT_VALUE)
-        .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
-        .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+        .enable(EnumFeature.READ_UNKNOWN_ENUM_VALUES_USING_DEFAULT_VALUE)
         .build();
   }
 
@@ -87,7 +86,7 @@ public final class Json {
 
   /** Returns a value as indented lines, with a final newline. */
   public static String indented(Object value) {
-    return write(Lazy.MAPPER.writer(INDENTED), value) + "\n";
+    return write(Lazy.MAPPER.writer().with(INDENTED), value) + "\n";
   }
 
   /**
@@ -98,14 +97,10 @@ public final class Json {
   }
 
   private static String write(ObjectWriter writer, Object value) {
-    try {
-      // These characters occur only inside strings. Strict parsers refuse a lone surrogate.
-      String text =
-          writer.writeValueAsString(value).replace("<", "\\u003c").replace("\177", "\\u007f");
-      return LONE_SURROGATE.matcher(text).replaceAll("\uFFFD");
-    } catch (JsonProcessingException e) {
-      throw new UncheckedIOException(e);
-    }
+    // These characters occur only inside strings. Strict parsers refuse a lone surrogate.
+    String text =
+        writer.writeValueAsString(value).replace("<", "\\u003c").replace("\177", "\\u007f");
+    return LONE_SURROGATE.matcher(text).replaceAll("\uFFFD");
   }
 
   /**
@@ -118,7 +113,7 @@ public final class Json {
     try {
       return Optional.ofNullable(Lazy.MAPPER.readValue(text, type))
           .orElseThrow(() -> new IOException("the JSON is null"));
-    } catch (JsonProcessingException e) {
+    } catch (JacksonException e) {
       throw new IOException(e.getOriginalMessage(), e);
     }
   }

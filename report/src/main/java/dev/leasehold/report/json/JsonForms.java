@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.json;
 
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.databind.DeserializationContext;
-import com.fasterxml.jackson.databind.JsonDeserializer;
-import com.fasterxml.jackson.databind.JsonSerializer;
-import com.fasterxml.jackson.databind.SerializerProvider;
-import com.fasterxml.jackson.databind.module.SimpleModule;
-import java.io.IOException;
 import java.io.Serial;
 import java.util.function.Function;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.databind.DeserializationContext;
+import tools.jackson.databind.SerializationContext;
+import tools.jackson.databind.ValueDeserializer;
+import tools.jackson.databind.ValueSerializer;
+import tools.jackson.databind.module.SimpleModule;
 
 /** A module of Jackson for types that appear in JSON in the form of another type. */
 final class JsonForms extends SimpleModule {
@@ -20,11 +19,10 @@ final class JsonForms extends SimpleModule {
   <T> void writeAs(Class<T> type, Function<T, ?> toForm) {
     addSerializer(
         type,
-        new JsonSerializer<T>() {
+        new ValueSerializer<T>() {
           @Override
-          public void serialize(T value, JsonGenerator out, SerializerProvider provider)
-              throws IOException {
-            provider.defaultSerializeValue(toForm.apply(value), out);
+          public void serialize(T value, JsonGenerator out, SerializationContext context) {
+            context.writeValue(out, toForm.apply(value));
           }
         });
   }
@@ -34,9 +32,9 @@ final class JsonForms extends SimpleModule {
     writeAs(type, toForm);
     addDeserializer(
         type,
-        new JsonDeserializer<T>() {
+        new ValueDeserializer<T>() {
           @Override
-          public T deserialize(JsonParser in, DeserializationContext context) throws IOException {
+          public T deserialize(JsonParser in, DeserializationContext context) {
             return fromForm.apply(context.readValue(in, form));
           }
         });

@@ -6,8 +6,6 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonPropertyOrder;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
@@ -28,6 +26,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Says where the JSON of docs/reference/report.md differs from the records of a {@link Report}. A
@@ -154,16 +154,19 @@ public final class ReportJson {
     Map<Field, String> fields =
         Stream.of(Field.values())
             .filter(field -> json.hasNonNull(nameOf(field)))
-            .collect(Collectors.toMap(field -> field, field -> json.path(nameOf(field)).asText()));
+            .collect(
+                Collectors.toMap(field -> field, field -> json.path(nameOf(field)).asString()));
     Severity severity =
         named(json.required("severity"), Severity.values()).orElse(Severity.UNKNOWN);
     Optional<ProblemKind> kind = named(json.required("kind"), ProblemKind.values());
     Problem problem = new Problem(kind.orElse(ProblemKind.OTHER), severity, fields);
-    return kind.isPresent() ? problem : problem.because(json.required("words").asText());
+    return kind.isPresent() ? problem : problem.because(json.required("words").asString());
   }
 
   private static <E extends Enum<E>> Optional<E> named(JsonNode name, E[] constants) {
-    return Stream.of(constants).filter(it -> it.name().equalsIgnoreCase(name.asText())).findFirst();
+    return Stream.of(constants)
+        .filter(it -> it.name().equalsIgnoreCase(name.asString()))
+        .findFirst();
   }
 
   private static String nameOf(Enum<?> constant) {

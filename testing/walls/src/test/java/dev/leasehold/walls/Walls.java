@@ -387,7 +387,8 @@ final class Walls {
               named(
                   "Jackson",
                   type ->
-                      inPackage(type, "com.fasterxml")
+                      inPackage(type, "tools.jackson")
+                          || inPackage(type, "com.fasterxml")
                           || USERS_OF_JACKSON.contains(type.getSimpleName())));
 
   /** Whoever else asked "directory or device?" would have to be changed for a third kind. */

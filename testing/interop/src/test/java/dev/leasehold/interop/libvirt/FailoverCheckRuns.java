@@ -65,18 +65,17 @@ class FailoverCheckRuns {
   void exactlyThePromisedGuestsFailOver() throws Exception {
     LibvirtLab.require();
     try (LibvirtLab lab = LibvirtLab.up(Map.of("WDMD_FIRE", "30", "CONF_LINES", CONF))) {
-      lab.explained(
-          () -> {
-            lab.leasehold("a", "key", "new").succeeded();
-            lab.sh("b", HOOK);
-            lab.run("stop-svc", "b", "libvirtd").succeeded(); // It looks for hooks when it starts.
-            lab.run("start-svc", "b", "libvirtd").succeeded();
+      lab.explained(() -> {
+        lab.leasehold("a", "key", "new").succeeded();
+        lab.sh("b", HOOK);
+        lab.run("stop-svc", "b", "libvirtd").succeeded(); // It looks for hooks when it starts.
+        lab.run("start-svc", "b", "libvirtd").succeeded();
 
-            startGuests(lab);
-            hostWithoutTheKey(lab);
-            predict(lab);
-            cutThePower(lab);
-          });
+        startGuests(lab);
+        hostWithoutTheKey(lab);
+        predict(lab);
+        cutThePower(lab);
+      });
     }
   }
 
@@ -174,13 +173,12 @@ class FailoverCheckRuns {
         .contains("guest db1 on laba would fail over to labb, although")
         // The two big guests overcommit their host.
         .contains("guest db2 on labb would not fail over: on laba: it needs 64 MiB, and 0 MiB");
-    STRANDED.forEach(
-        (guest, cause) ->
-            assertThat(check.lines())
-                .filteredOn(line -> line.contains("guest " + guest + " on laba would "))
-                .singleElement()
-                .asString()
-                .contains(VETOED.contains(guest) ? "would not fail over" : DOUBTED, cause));
+    STRANDED.forEach((guest, cause) ->
+        assertThat(check.lines())
+            .filteredOn(line -> line.contains("guest " + guest + " on laba would "))
+            .singleElement()
+            .asString()
+            .contains(VETOED.contains(guest) ? "would not fail over" : DOUBTED, cause));
     await(lab, "b", "status --no-wait", said -> said.contains("big2, bridged, hooked and 5 more"));
     eventually(
         "the daemon has announced the lost cover by itself",

@@ -28,18 +28,17 @@ class FirmwareStateTest {
       cluster = hosts;
       lab = hosts.lab();
       guest = new FirmwareGuest(hosts, GUEST);
-      lab.explained(
-          () -> {
-            guest.defineOn("a");
-            guest.startOn("a");
-            guest.writeOn("a");
-            itEndsAsATransientGuestAndIsDefinedThere();
-            itIsDestroyedAndStartedElsewhereAtOnce();
-            itIsForgotten();
-            itIsUndefinedAndDefinedAgain();
-            itsTpmIsRestoredFromABackupOnTheOtherHost();
-            itsVariablesAreResetOnPurpose();
-          });
+      lab.explained(() -> {
+        guest.defineOn("a");
+        guest.startOn("a");
+        guest.writeOn("a");
+        itEndsAsATransientGuestAndIsDefinedThere();
+        itIsDestroyedAndStartedElsewhereAtOnce();
+        itIsForgotten();
+        itIsUndefinedAndDefinedAgain();
+        itsTpmIsRestoredFromABackupOnTheOtherHost();
+        itsVariablesAreResetOnPurpose();
+      });
     }
   }
 
@@ -51,7 +50,7 @@ class FirmwareStateTest {
     cluster.awaitReport(
         "b",
         "the record of the guest's arrival",
-        report -> HaCluster.guest(report, GUEST).path("host").asText().equals("labb"));
+        report -> HaCluster.guest(report, GUEST).path("host").asString().equals("labb"));
     checkAndWrite("b");
     lab.virsh("b", "shutdown", GUEST).succeeded();
     cluster.await("b", "the guest's end", () -> lab.virsh("b", "domstate", GUEST).code() != 0);

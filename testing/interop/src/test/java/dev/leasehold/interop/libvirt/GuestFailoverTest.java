@@ -87,11 +87,10 @@ class GuestFailoverTest {
     Map<String, String> settings = new HashMap<>(more);
     settings.put("CONF_LINES", CONF);
     try (LibvirtLab lab = LibvirtLab.up(settings)) {
-      lab.explained(
-          () -> {
-            lab.shareNewKey();
-            story.run(lab);
-          });
+      lab.explained(() -> {
+        lab.shareNewKey();
+        story.run(lab);
+      });
     }
   }
 
@@ -187,9 +186,8 @@ class GuestFailoverTest {
     // Its start fails when it has its own disk already, and is tried again.
     lab.startSoon("b", "blocks");
     lab.leasehold("b", "guests", "held", "--pause", "0").succeeded();
-    await(
-        () ->
-            lab.leasehold("b", "why", "held").output().contains("cannot be started on host labb"));
+    await(() ->
+        lab.leasehold("b", "why", "held").output().contains("cannot be started on host labb"));
     lab.destroy("b", "blocks");
     lab.awaitLog("b", "guest held was restarted on host");
     await(() -> lab.leasehold("b", "status").output().contains(linked + " -> /no/such/file"));
@@ -388,8 +386,8 @@ class GuestFailoverTest {
     return lab.queryJson(host, "status")
         .path("problems")
         .valueStream()
-        .filter(problem -> problem.path("severity").asText().equals("critical"))
-        .map(problem -> problem.path("kind").asText() + " " + problem.path("guest").asText())
+        .filter(problem -> problem.path("severity").asString().equals("critical"))
+        .map(problem -> problem.path("kind").asString() + " " + problem.path("guest").asString())
         .toList();
   }
 

@@ -3,7 +3,6 @@ package dev.leasehold.interop.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.leasehold.interop.libvirt.FirmwareGuest.Numbers;
 import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
@@ -16,6 +15,7 @@ import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A guest is its UUID: its record survives copies, new names and older definitions, and has an end.
@@ -48,81 +48,78 @@ class GuestIdentityRuns {
   @Test
   @Order(1)
   void aDeletedGuestLeavesTheReportAndANewGuestTakesItsName() throws Exception {
-    lab.explained(
-        () -> {
-          define("a", "temp", UUID.randomUUID(), lab.disk("temp-old.raw"));
-          virsh("a", "start temp");
-          cluster.awaitState("temp", "running");
-          virsh("a", "destroy temp; undefine temp");
-          for (String host : cluster.hosts()) {
-            cluster.awaitReport(
-                host, "no guest temp", report -> HaCluster.guest(report, "temp").isMissingNode());
-          }
+    lab.explained(() -> {
+      define("a", "temp", UUID.randomUUID(), lab.disk("temp-old.raw"));
+      virsh("a", "start temp");
+      cluster.awaitState("temp", "running");
+      virsh("a", "destroy temp; undefine temp");
+      for (String host : cluster.hosts()) {
+        cluster.awaitReport(
+            host, "no guest temp", report -> HaCluster.guest(report, "temp").isMissingNode());
+      }
 
-          UUID successor = UUID.randomUUID();
-          define("b", "temp", successor, lab.disk("temp-new.raw"));
-          virsh("b", "start temp");
-          cluster.awaitState("temp", "running");
-          assertThat(reported("a", "temp").path("uuid").asText()).isEqualTo(successor.toString());
-          assertThat(cluster.report("a").path("guests").findValuesAsText("name"))
-              .containsOnlyOnce("temp");
-          virsh("b", "destroy temp");
-        });
+      UUID successor = UUID.randomUUID();
+      define("b", "temp", successor, lab.disk("temp-new.raw"));
+      virsh("b", "start temp");
+      cluster.awaitState("temp", "running");
+      assertThat(reported("a", "temp").path("uuid").asString()).isEqualTo(successor.toString());
+      assertThat(cluster.report("a").path("guests").findValuesAsString("name"))
+          .containsOnlyOnce("temp");
+      virsh("b", "destroy temp");
+    });
   }
 
   @Test
   @Order(2)
   void anOlderDefinitionIsRefusedOnAHostThatHasNeverRunTheGuest() throws Exception {
-    lab.explained(
-        () -> {
-          UUID uuid = UUID.randomUUID();
-          String disk = lab.disk("grown.raw");
-          define("a", "grown", uuid, disk);
-          define("b", "grown", uuid, disk);
-          virsh("b", "setmaxmem grown 96M --config; start grown; destroy grown");
-          cluster.awaitState("grown", "stopped");
+    lab.explained(() -> {
+      UUID uuid = UUID.randomUUID();
+      String disk = lab.disk("grown.raw");
+      define("a", "grown", uuid, disk);
+      define("b", "grown", uuid, disk);
+      virsh("b", "setmaxmem grown 96M --config; start grown; destroy grown");
+      cluster.awaitState("grown", "stopped");
 
-          assertThat(lab.start("a", "grown").failed().output())
-              .contains("is OLDER than the cluster's", "labb", "96 MiB of memory");
-          assertThat(lab.leasehold("a", "guests", "grown", "--xml").output()).contains(">98304<");
-        });
+      assertThat(lab.start("a", "grown").failed().output())
+          .contains("is OLDER than the cluster's", "labb", "96 MiB of memory");
+      assertThat(lab.leasehold("a", "guests", "grown", "--xml").output()).contains(">98304<");
+    });
   }
 
   @Test
   @Order(3)
   void stateThatItsHostCannotRecordRefusesTheStartUntilThatIsOverridden() throws Exception {
-    lab.explained(
-        () -> {
-          FirmwareGuest first = new FirmwareGuest(cluster, "first");
-          FirmwareGuest second = new FirmwareGuest(cluster, "second");
-          List<FirmwareGuest> guests = List.of(first, second);
-          // Host b's own files get the number 1, the record gets 2, and only host a has 3.
-          for (FirmwareGuest guest : guests) {
-            for (String host : List.of("b", "a")) {
-              guest.defineOn(host);
-              guest.startOn(host);
-              guest.writeOn(host);
-              guest.stopOn(host);
-            }
-          }
-          moveKeyOfHostA(KEY, KEY + ".away");
-          try {
-            for (FirmwareGuest guest : guests) {
-              runsUnrecordedOnAAndIsRefusedOnB(guest);
-            }
-            assertThat(startOnB(first, "recorded")).isEqualTo(new Numbers(2, 2));
-            assertThat(startOnB(second, "local")).isEqualTo(new Numbers(1, 1));
-          } finally {
-            moveKeyOfHostA(KEY + ".away", KEY);
-          }
+    lab.explained(() -> {
+      FirmwareGuest first = new FirmwareGuest(cluster, "first");
+      FirmwareGuest second = new FirmwareGuest(cluster, "second");
+      List<FirmwareGuest> guests = List.of(first, second);
+      // Host b's own files get the number 1, the record gets 2, and only host a has 3.
+      for (FirmwareGuest guest : guests) {
+        for (String host : List.of("b", "a")) {
+          guest.defineOn(host);
+          guest.startOn(host);
+          guest.writeOn(host);
+          guest.stopOn(host);
+        }
+      }
+      moveKeyOfHostA(KEY, KEY + ".away");
+      try {
+        for (FirmwareGuest guest : guests) {
+          runsUnrecordedOnAAndIsRefusedOnB(guest);
+        }
+        assertThat(startOnB(first, "recorded")).isEqualTo(new Numbers(2, 2));
+        assertThat(startOnB(second, "local")).isEqualTo(new Numbers(1, 1));
+      } finally {
+        moveKeyOfHostA(KEY + ".away", KEY);
+      }
 
-          // The override has made the newer state on host a obsolete.
-          first.stopOn("b");
-          second.stopOn("b");
-          second.startOn("a");
-          assertThat(second.readOn("a")).isEqualTo(new Numbers(1, 1));
-          second.stopOn("a");
-        });
+      // The override has made the newer state on host a obsolete.
+      first.stopOn("b");
+      second.stopOn("b");
+      second.startOn("a");
+      assertThat(second.readOn("a")).isEqualTo(new Numbers(1, 1));
+      second.stopOn("a");
+    });
   }
 
   private static void moveKeyOfHostA(String from, String to) {
@@ -158,52 +155,50 @@ class GuestIdentityRuns {
   @Test
   @Order(4)
   void aGuestThatArrivesSuspendedAndIsDestroyedKeepsItsState() throws Exception {
-    lab.explained(
-        () -> {
-          FirmwareGuest guest = new FirmwareGuest(cluster, "asleep");
-          guest.defineOn("a");
-          guest.startOn("a");
-          guest.writeOn("a");
-          virsh("a", "suspend asleep");
-          lab.run("migrate", "a", "asleep", "--persistent").succeeded();
-          // A start before the end is recorded may be refused with "try again". The simulator plays
-          // that in a-start-overtakes-the-end-of-a-suspended-arrival.txt.
-          guest.stopOn("b");
+    lab.explained(() -> {
+      FirmwareGuest guest = new FirmwareGuest(cluster, "asleep");
+      guest.defineOn("a");
+      guest.startOn("a");
+      guest.writeOn("a");
+      virsh("a", "suspend asleep");
+      lab.run("migrate", "a", "asleep", "--persistent").succeeded();
+      // A start before the end is recorded may be refused with "try again". The simulator plays
+      // that in a-start-overtakes-the-end-of-a-suspended-arrival.txt.
+      guest.stopOn("b");
 
-          guest.startOn("b");
-          guest.assertNewestOn("b");
-          guest.stopOn("b");
-        });
+      guest.startOn("b");
+      guest.assertNewestOn("b");
+      guest.stopOn("b");
+    });
   }
 
   /** The two guests share one power cut, because a failover takes a minute. */
   @Test
   @Order(5)
   void aRenamedGuestAndTheOriginalOfACopyFailOver() throws Exception {
-    lab.explained(
-        () -> {
-          drainAndRename();
-          runACopy();
-          for (String guest : List.of("renamed", "original")) {
-            cluster.awaitReport(
-                "b",
-                "that guest %s would fail over".formatted(guest),
-                report -> HaCluster.guest(report, guest).path("ha").asText().equals("on"));
-          }
+    lab.explained(() -> {
+      drainAndRename();
+      runACopy();
+      for (String guest : List.of("renamed", "original")) {
+        cluster.awaitReport(
+            "b",
+            "that guest %s would fail over".formatted(guest),
+            report -> HaCluster.guest(report, guest).path("ha").asString().equals("on"));
+      }
 
-          lab.run("cut", "b").succeeded();
-          try {
-            for (String guest : List.of("renamed", "original")) {
-              cluster.awaitEvent("a", "guest_restarted", guest);
-              assertThat(cluster.processes(guest)).containsExactly("a");
-            }
-            assertThat(virsh("a", "domblklist original")).contains("original.raw");
-            assertThat(virsh("a", "list --all --name")).doesNotContain("drained");
-            virsh("a", "destroy renamed; destroy original");
-          } finally {
-            lab.run("boot", "b").succeeded();
-          }
-        });
+      lab.run("cut", "b").succeeded();
+      try {
+        for (String guest : List.of("renamed", "original")) {
+          cluster.awaitEvent("a", "guest_restarted", guest);
+          assertThat(cluster.processes(guest)).containsExactly("a");
+        }
+        assertThat(virsh("a", "domblklist original")).contains("original.raw");
+        assertThat(virsh("a", "list --all --name")).doesNotContain("drained");
+        virsh("a", "destroy renamed; destroy original");
+      } finally {
+        lab.run("boot", "b").succeeded();
+      }
+    });
   }
 
   /** The drain leaves no definition on host a, whose old name would prevent the failover. */
@@ -239,32 +234,31 @@ class GuestIdentityRuns {
   @Test
   @Order(6)
   void anAutostartGuestThatHasEndedAsATransientOneStartsOnceAfterAReboot() throws Exception {
-    lab.explained(
-        () -> {
-          cluster.startOnA("auto");
-          virsh("a", "autostart auto");
-          lab.run("migrate", "a", "auto").succeeded();
-          cluster.awaitReport(
-              "a",
-              "guest auto on host b",
-              report -> HaCluster.guest(report, "auto").path("host").asText().equals("labb"));
-          virsh("b", "shutdown auto");
-          cluster.await("b", "the guest's end", () -> cluster.processes("auto").isEmpty());
-          cluster.awaitReport(
-              "a",
-              "the end of guest auto",
-              report ->
-                  !List.of("running", "paused")
-                      .contains(HaCluster.guest(report, "auto").path("state").asText()));
+    lab.explained(() -> {
+      cluster.startOnA("auto");
+      virsh("a", "autostart auto");
+      lab.run("migrate", "a", "auto").succeeded();
+      cluster.awaitReport(
+          "a",
+          "guest auto on host b",
+          report -> HaCluster.guest(report, "auto").path("host").asString().equals("labb"));
+      virsh("b", "shutdown auto");
+      cluster.await("b", "the guest's end", () -> cluster.processes("auto").isEmpty());
+      cluster.awaitReport(
+          "a",
+          "the end of guest auto",
+          report ->
+              !List.of("running", "paused")
+                  .contains(HaCluster.guest(report, "auto").path("state").asString()));
 
-          lab.run("cut", "a", "b").succeeded();
-          for (String host : List.of("b", "a")) {
-            lab.run("boot", host).succeeded();
-          }
+      lab.run("cut", "a", "b").succeeded();
+      for (String host : List.of("b", "a")) {
+        lab.run("boot", host).succeeded();
+      }
 
-          cluster.awaitState("auto", "running");
-          assertThat(cluster.processes("auto")).containsExactly("a");
-        });
+      cluster.awaitState("auto", "running");
+      assertThat(cluster.processes("auto")).containsExactly("a");
+    });
   }
 
   private static void define(String host, String guest, UUID uuid, String disk) {

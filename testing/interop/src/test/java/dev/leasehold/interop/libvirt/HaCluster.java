@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.interop.libvirt;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.leasehold.interop.Programs;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
@@ -19,6 +16,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 import java.util.stream.StreamSupport;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.MissingNode;
 
 /**
  * A {@link LibvirtLab} with high availability (HA), watchdogs, and storage that can be made to
@@ -225,14 +225,14 @@ record HaCluster(LibvirtLab lab, List<String> hosts) implements AutoCloseable {
       awaitReport(
           host,
           "the state %s of guest %s".formatted(state, guest),
-          report -> guest(report, guest).path("state").asText().equals(state));
+          report -> guest(report, guest).path("state").asString().equals(state));
     }
   }
 
   /** Returns a guest's entry in a report, or a missing node. */
   static JsonNode guest(JsonNode report, String name) {
     return StreamSupport.stream(report.path("guests").spliterator(), false)
-        .filter(guest -> guest.path("name").asText().equals(name))
+        .filter(guest -> guest.path("name").asString().equals(name))
         .findFirst()
         .orElse(MissingNode.getInstance());
   }
@@ -240,8 +240,8 @@ record HaCluster(LibvirtLab lab, List<String> hosts) implements AutoCloseable {
   /** Returns one field of all problems of a kind in a report. */
   static List<String> problems(JsonNode report, String kind, String field) {
     return StreamSupport.stream(report.path("problems").spliterator(), false)
-        .filter(problem -> problem.path("kind").asText().equals(kind))
-        .map(problem -> problem.path(field).asText())
+        .filter(problem -> problem.path("kind").asString().equals(kind))
+        .map(problem -> problem.path(field).asString())
         .toList();
   }
 

@@ -113,7 +113,7 @@ class HangingStartRuns {
     cluster.awaitReport(
         "a",
         "that guest web would fail over",
-        report -> HaCluster.guest(report, "web").path("ha").asText().equals("on"));
+        report -> HaCluster.guest(report, "web").path("ha").asString().equals("on"));
 
     lab.sh("a", ": >/run/hang");
     cluster.kill("KILL", "web");

@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.leasehold.interop.Programs;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
@@ -20,6 +19,7 @@ import java.util.Map;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The promises of high availability in one story, with real libvirt, swtpm and OVMF. A guest with a
@@ -114,19 +114,18 @@ class HighAvailabilityTest {
             "CONF_LINES", CONF, "WDMD_FIRE", "" + FIRE_TIMEOUT, "LEASES_FS", LibvirtLab.faultFs());
     try (LibvirtLab hosts = LibvirtLab.up(settings)) {
       lab = hosts;
-      lab.explained(
-          () -> {
-            setUpTheCluster();
-            startLinux();
-            startTheGuest();
-            itCrashesAndIsRestarted();
-            itsSnapshotOutlivesAKilledMigration();
-            itIsDrainedToTheOtherHost();
-            itOutlivesAnOutageOfTheStorage();
-            itFailsOverAfterAPowerCut();
-            theSurvivorTellsWhatBothHostsHaveRecorded();
-            linuxHasEachRecordThatItAcknowledged();
-          });
+      lab.explained(() -> {
+        setUpTheCluster();
+        startLinux();
+        startTheGuest();
+        itCrashesAndIsRestarted();
+        itsSnapshotOutlivesAKilledMigration();
+        itIsDrainedToTheOtherHost();
+        itOutlivesAnOutageOfTheStorage();
+        itFailsOverAfterAPowerCut();
+        theSurvivorTellsWhatBothHostsHaveRecorded();
+        linuxHasEachRecordThatItAcknowledged();
+      });
     }
   }
 
@@ -257,7 +256,7 @@ class HighAvailabilityTest {
                   .matches(
                       "(?s).*event=storage_outage .*event=resolved problem=storage_outage .*"));
       assertThat(events(host))
-          .extracting(event -> event.path("event").asText())
+          .extracting(event -> event.path("event").asString())
           .containsSubsequence("storage_outage", "resolved")
           .doesNotContain("lease_lost", "host_dead");
     }
@@ -274,7 +273,7 @@ class HighAvailabilityTest {
     awaitStatus(
         "b",
         "that the guest would fail over",
-        status -> status.at("/verdict/words").asText().contains("any one host may fail"));
+        status -> status.at("/verdict/words").asString().contains("any one host may fail"));
     qemuIo("b", "write -q -P 254 6M 64k");
     int records = records("a");
     lab.run("cut", "b").succeeded();
@@ -284,12 +283,14 @@ class HighAvailabilityTest {
     lab.await("a", "both failovers", () -> lab.timesOfEvent("a", "guest_restarted") == 3);
     awaitBoot("a");
     JsonNode restart = events("a").stream().filter(this::isOfTheGuest).toList().getLast();
-    assertThat(restart.path("event").asText()).isEqualTo("guest_restarted");
-    assertThat(restart.at("/facts/lost_with").asText()).isEqualTo("labb");
+    assertThat(restart.path("event").asString()).isEqualTo("guest_restarted");
+    assertThat(restart.at("/facts/lost_with").asString()).isEqualTo("labb");
     assertThat(bootsInUefiVariables("a")).isEqualTo(boots + 1);
     assertThat(qemuOn("a")).hasSize(1);
     awaitStatus(
-        "a", "the guest's new host", it -> it.at("/report/guests/0/host").asText().equals("laba"));
+        "a",
+        "the guest's new host",
+        it -> it.at("/report/guests/0/host").asString().equals("laba"));
     hasPattern(6, 254);
     assertThat(currentSnapshot("a")).isEqualTo("one");
     write("a", "after the failover");
@@ -299,7 +300,7 @@ class HighAvailabilityTest {
 
   private void theSurvivorTellsWhatBothHostsHaveRecorded() {
     assertThat(lab.json("a", "events"))
-        .extracting(it -> it.path("host").asText() + " " + it.path("event").asText())
+        .extracting(it -> it.path("host").asString() + " " + it.path("event").asString())
         .containsSubsequence(
             "laba guest_crashed", "labb guest_moved", "laba guest_restarted", "labb history_gap");
     assertThat(lab.query("a", "why", GUEST).output())
@@ -403,8 +404,8 @@ class HighAvailabilityTest {
         "a protected guest on host " + host,
         status -> {
           JsonNode guest = status.at("/report/guests/0");
-          return guest.path("state").asText().equals("running")
-              && guest.path("host").asText().equals("lab" + host)
+          return guest.path("state").asString().equals("running")
+              && guest.path("host").asString().equals("lab" + host)
               && guest.path("protected").asBoolean();
         });
   }
@@ -429,7 +430,7 @@ class HighAvailabilityTest {
   }
 
   private static List<String> problems(JsonNode status) {
-    return status.at("/report/problems").findValuesAsText("kind");
+    return status.at("/report/problems").findValuesAsString("kind");
   }
 
   private List<JsonNode> events(String host) {
@@ -438,14 +439,14 @@ class HighAvailabilityTest {
 
   private boolean isOfTheGuest(JsonNode event) {
     // The message of an incident follows the events that it tells of at no fixed time.
-    return event.at("/facts/guest").asText().equals(GUEST)
-        && !event.path("event").asText().equals("incident");
+    return event.at("/facts/guest").asString().equals(GUEST)
+        && !event.path("event").asString().equals("incident");
   }
 
   private List<String> eventsOfTheGuest(String host) {
     return events(host).stream()
         .filter(this::isOfTheGuest)
-        .map(event -> event.path("event").asText())
+        .map(event -> event.path("event").asString())
         .toList();
   }
 }

@@ -5,7 +5,6 @@ import static dev.leasehold.interop.libvirt.HaCluster.guest;
 import static dev.leasehold.interop.libvirt.HaCluster.problems;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -19,6 +18,7 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The hosts know why a guest has ended or is halted, and whether their libvirtd works. All tests
@@ -216,8 +216,8 @@ class LibvirtFaultsTest {
             host,
             "that guest orphan no longer runs on host a",
             report ->
-                !guest(report, "orphan").path("state").asText().equals("running")
-                    || !guest(report, "orphan").path("host").asText().equals("laba"));
+                !guest(report, "orphan").path("state").asString().equals("running")
+                    || !guest(report, "orphan").path("host").asString().equals("laba"));
       }
     } finally {
       lab.run("start-svc", "a", "libvirtd").succeeded();
@@ -304,7 +304,7 @@ class LibvirtFaultsTest {
         cluster.awaitReport(
             host,
             "the fault in the guest's row",
-            it -> guest(it, "stuck").path("cause").asText().startsWith("DISK UNAVAILABLE"));
+            it -> guest(it, "stuck").path("cause").asString().startsWith("DISK UNAVAILABLE"));
       }
       assertThat(lab.leasehold("b", "why", "stuck").failed().output())
           .containsIgnoringWhitespaces(
@@ -317,7 +317,7 @@ class LibvirtFaultsTest {
     cluster.awaitReport(
         "b",
         "a row without the fault",
-        it -> !guest(it, "stuck").path("cause").asText().startsWith("DISK UNAVAILABLE"));
+        it -> !guest(it, "stuck").path("cause").asString().startsWith("DISK UNAVAILABLE"));
     cluster.awaitState("stuck", "running");
     assertThat(cluster.processes("stuck")).containsExactly("a");
   }
@@ -333,7 +333,7 @@ class LibvirtFaultsTest {
         "that guest lost would fail over to host b",
         report ->
             problems(report, "host_drained", "host").contains("labc")
-                && guest(report, "lost").path("ha").asText().equals("on"));
+                && guest(report, "lost").path("ha").asString().equals("on"));
     lab.run("stop-svc", "b", "libvirtd", "STOP").succeeded();
     try {
       awaitUnfitHosts("labb");
@@ -398,8 +398,8 @@ class LibvirtFaultsTest {
           host,
           "the state %s of guest %s, with a cause".formatted(state, guest),
           report ->
-              guest(report, guest).path("state").asText().equals(state)
-                  && !guest(report, guest).path("cause").asText().isEmpty());
+              guest(report, guest).path("state").asString().equals(state)
+                  && !guest(report, guest).path("cause").asString().isEmpty());
     }
   }
 
@@ -436,8 +436,8 @@ class LibvirtFaultsTest {
     return lab.queryJson("b", "check --accept watchdog")
         .path("findings")
         .valueStream()
-        .filter(finding -> finding.path("level").asText().equals("unsafe"))
-        .map(finding -> finding.path("words").asText())
+        .filter(finding -> finding.path("level").asString().equals("unsafe"))
+        .map(finding -> finding.path("words").asString())
         .toList();
   }
 

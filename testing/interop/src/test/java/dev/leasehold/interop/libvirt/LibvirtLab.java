@@ -3,9 +3,6 @@ package dev.leasehold.interop.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.MappingIterator;
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import dev.leasehold.interop.FaultFs;
 import dev.leasehold.testkit.JvmCommand;
 import dev.leasehold.testkit.LateAnswers;
@@ -29,6 +26,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.MappingIterator;
+import tools.jackson.databind.json.JsonMapper;
 
 /** The lab of {@code testing/lab/pair}, in a directory of its own, gone with this object. */
 final class LibvirtLab implements AutoCloseable {
@@ -270,7 +271,7 @@ final class LibvirtLab implements AutoCloseable {
           .as(() -> "leasehold " + arguments + " said: " + sh(host, "cat /run/said"))
           .isNotEmpty();
       return all;
-    } catch (IOException e) {
+    } catch (JacksonException e) {
       throw new AssertionError("leasehold " + arguments + " has printed no JSON: " + printed, e);
     }
   }

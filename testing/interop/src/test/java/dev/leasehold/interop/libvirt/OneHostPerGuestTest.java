@@ -55,22 +55,21 @@ class OneHostPerGuestTest {
     try (LibvirtLab hosts = LibvirtLab.up(Map.of("CONF_LINES", CONF))) {
       lab = hosts;
       cluster = new HaCluster(lab, List.of("a", "b"));
-      lab.explained(
-          () -> {
-            libvirtJudgesHardwareAndDefinesNothing();
-            thePlaybookCreatesNothingWithoutAnAnswer();
-            startTheGuestOnANewVolume();
-            defineAGuestThatNeverRuns();
-            itsLeaseFileIsRemoved();
-            itsImageIsRenamed();
-            theGuestThatNeverRanIsFetched();
-            itMigratesWithItsDefinition();
-            itIsStoppedAndFetched();
-            thePlaybookCreatesAGuestOnlyOnce();
-            itGetsTheNetworkDiskOfAnotherGuest();
-            aCloneMovesOnlyWithItsOwnTemplate();
-            aBackupWorksAfterACrash();
-          });
+      lab.explained(() -> {
+        libvirtJudgesHardwareAndDefinesNothing();
+        thePlaybookCreatesNothingWithoutAnAnswer();
+        startTheGuestOnANewVolume();
+        defineAGuestThatNeverRuns();
+        itsLeaseFileIsRemoved();
+        itsImageIsRenamed();
+        theGuestThatNeverRanIsFetched();
+        itMigratesWithItsDefinition();
+        itIsStoppedAndFetched();
+        thePlaybookCreatesAGuestOnlyOnce();
+        itGetsTheNetworkDiskOfAnotherGuest();
+        aCloneMovesOnlyWithItsOwnTemplate();
+        aBackupWorksAfterACrash();
+      });
     }
   }
 
@@ -217,7 +216,9 @@ class OneHostPerGuestTest {
     cluster.awaitState("app", "running");
     lab.leasehold("a", "migrate", "app", "labb").succeeded();
     cluster.awaitReport(
-        "a", "the new host", it -> HaCluster.guest(it, "app").path("host").asText().equals("labb"));
+        "a",
+        "the new host",
+        it -> HaCluster.guest(it, "app").path("host").asString().equals("labb"));
 
     assertThat(playUntilAnswered()).contains("app is on labb", "changed=0");
     assertThat(definedOn("a")).isEqualTo("web");
@@ -312,7 +313,7 @@ class OneHostPerGuestTest {
     cluster.awaitReport(
         "b",
         "the record of the guest's arrival",
-        report -> HaCluster.guest(report, "clone").path("host").asText().equals("laba"));
+        report -> HaCluster.guest(report, "clone").path("host").asString().equals("laba"));
     lab.destroy("a", "clone");
     cluster.awaitState("clone", "stopped");
     assertThat(lab.start("a", "clone").failed().output()).contains("depends on /etc/passwd");

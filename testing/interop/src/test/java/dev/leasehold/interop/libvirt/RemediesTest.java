@@ -23,14 +23,13 @@ class RemediesTest {
     try (HaCluster hosts = HaCluster.up("a", "b")) {
       cluster = hosts;
       lab = hosts.lab();
-      lab.explained(
-          () -> {
-            hosts.startOnA("linked", "snap", "lost");
-            hosts.awaitState("linked", "running");
-            aRunningGuestIsDefinedElsewhereThroughALink();
-            aDefinitionIsOlderThanASnapshot();
-            aGuestWithoutHaIsStartedWhereItIsNotDefined();
-          });
+      lab.explained(() -> {
+        hosts.startOnA("linked", "snap", "lost");
+        hosts.awaitState("linked", "running");
+        aRunningGuestIsDefinedElsewhereThroughALink();
+        aDefinitionIsOlderThanASnapshot();
+        aGuestWithoutHaIsStartedWhereItIsNotDefined();
+      });
     }
   }
 
@@ -85,11 +84,13 @@ class RemediesTest {
   private void aGuestWithoutHaIsStartedWhereItIsNotDefined() {
     lab.leasehold("a", "ha", "lost", "off").succeeded();
     cluster.awaitReport(
-        "a", "HA off", report -> HaCluster.guest(report, "lost").path("ha").asText().equals("off"));
+        "a",
+        "HA off",
+        report -> HaCluster.guest(report, "lost").path("ha").asString().equals("off"));
     cluster.kill("KILL", "lost");
     cluster.awaitState("lost", "failed");
 
-    String advice = HaCluster.guest(cluster.report("b"), "lost").path("cause").asText();
+    String advice = HaCluster.guest(cluster.report("b"), "lost").path("cause").asString();
     type("b", command(advice, "leasehold start lost")).succeeded();
     assertThat(cluster.processes("lost")).as("it starts on its last host").containsExactly("a");
 
