@@ -56,9 +56,8 @@ class VocabularyTest {
     try (Stream<Path> modules = Files.walk(ROOT, 2)) {
       modules
           .filter(module -> !module.startsWith(ROOT.resolve("testing")))
-          .flatMap(
-              module ->
-                  Stream.of("java", "resources", "conf").map(module.resolve("src/main")::resolve))
+          .flatMap(module ->
+              Stream.of("java", "resources", "conf").map(module.resolve("src/main")::resolve))
           .filter(Files::isDirectory)
           .forEach(all::add);
     }

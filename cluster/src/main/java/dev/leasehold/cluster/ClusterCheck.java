@@ -164,13 +164,12 @@ public record ClusterCheck(
     }
     values.remove(Key.IO_TIMEOUT);
     values.values().removeIf(different -> different.size() == 1);
-    values.forEach(
-        (key, different) ->
-            found.warning(
-                Topic.CONFIGURATION,
-                "the hosts differ in " + key.text() + "; \"leasehold settings\" shows how",
-                "set it once for all hosts: leasehold settings %s VALUE; if it is set, see \"leasehold status\" on the host that differs"
-                    .formatted(key.text())));
+    values.forEach((key, different) ->
+        found.warning(
+            Topic.CONFIGURATION,
+            "the hosts differ in " + key.text() + "; \"leasehold settings\" shows how",
+            "set it once for all hosts: leasehold settings %s VALUE; if it is set, see \"leasehold status\" on the host that differs"
+                .formatted(key.text())));
   }
 
   /** Names the hosts that lack a command or an address which other hosts have in their files. */
@@ -231,9 +230,8 @@ public record ClusterCheck(
     config
         .fenceCommand()
         .flatMap(_ -> config.unfenced(others, hostName))
-        .ifPresent(
-            remedy ->
-                found.warning(Topic.LOCKSPACE, "fence_command cannot fence every host", remedy));
+        .ifPresent(remedy ->
+            found.warning(Topic.LOCKSPACE, "fence_command cannot fence every host", remedy));
   }
 
   private CheckResult examineHostId(LockspaceSnapshot lockspace) {

@@ -217,13 +217,12 @@ final class HostRegistry implements HostPublications {
     Reading reading = last;
     return manager.lockspaces().hostsIfKnown(LOCKSPACE).stream()
         .filter(host -> host.state() != HostState.FREE && host.state() != HostState.DEAD)
-        .allMatch(
-            host ->
-                reading
-                    .records()
-                    .getOrDefault(host.hostId(), Optional.empty())
-                    .filter(it -> it.isOf(host.generation(), host.ownerName()))
-                    .isPresent());
+        .allMatch(host ->
+            reading
+                .records()
+                .getOrDefault(host.hostId(), Optional.empty())
+                .filter(it -> it.isOf(host.generation(), host.ownerName()))
+                .isPresent());
   }
 
   /** How many host ids were in use at the last read. */

@@ -476,14 +476,13 @@ public final class KnownStore {
       return Optional.empty();
     }
     Fields fields = new Fields().put("path", store.path()).put("order", order + 1);
-    identified.ifPresent(
-        it ->
-            fields
-                .put("identity", it.identity().id())
-                .put("made", it.identity().createdAt())
-                .put("cluster", it.cluster())
-                .put("storage", it.storageType())
-                .put("fingerprint", it.fingerprint()));
+    identified.ifPresent(it ->
+        fields
+            .put("identity", it.identity().id())
+            .put("made", it.identity().createdAt())
+            .put("cluster", it.cluster())
+            .put("storage", it.storageType())
+            .put("fingerprint", it.fingerprint()));
     self.ifPresent(it -> withSelf(fields, it));
     fields.putItems("earlier", earlier.stream().map(it -> withSelf(new Fields(), it)).toList());
     try {

@@ -66,9 +66,8 @@ record LastSeen(List<String> hosts, boolean hasLeaseholdFormat, List<Renewal> re
     Renewal own = renewals.getFirst();
     return lockspace.recordOf(own.member().hostId()).map(own::isMissingFrom).orElse(true)
         && renewals.stream()
-            .noneMatch(
-                it ->
-                    lockspace.recordOf(it.member().hostId()).filter(it::isFollowedBy).isPresent());
+            .noneMatch(it ->
+                lockspace.recordOf(it.member().hostId()).filter(it::isFollowedBy).isPresent());
   }
 
   /** Reads the record of a store; empty if it is missing or damaged. */

@@ -51,12 +51,11 @@ public record LeaseVersion(Member owner, long lver, boolean free) {
       Optional<LeaseVersion> ballot =
           lease
               .ballot()
-              .map(
-                  it ->
-                      new LeaseVersion(
-                          new Member(it.owner().hostId(), it.owner().generation()),
-                          it.lver(),
-                          it.givenUp()));
+              .map(it ->
+                  new LeaseVersion(
+                      new Member(it.owner().hostId(), it.owner().generation()),
+                      it.lver(),
+                      it.givenUp()));
       List<Member> sharers =
           (lease.ownerShares() ? lease.owners() : lease.sharers())
               .stream().map(it -> new Member(it.hostId(), it.generation())).toList();

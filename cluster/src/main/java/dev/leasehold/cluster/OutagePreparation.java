@@ -188,11 +188,10 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
     return store
         .lockspace()
         .filter(found -> StoreAddress.isStore(found.first().spaceName().toString()))
-        .orElseThrow(
-            () ->
-                LeaseFailure.unavailable(
-                    "the cluster's lockspace is not in %s; mount its storage, or set this host up first"
-                        .formatted(store.path())));
+        .orElseThrow(() ->
+            LeaseFailure.unavailable(
+                "the cluster's lockspace is not in %s; mount its storage, or set this host up first"
+                    .formatted(store.path())));
   }
 
   /** The display names of the hosts that have these delta leases. */

@@ -62,10 +62,9 @@ public record Recovery(LockspaceIdentity identity, String fingerprint, List<Stri
       throws IOException {
     try {
       return read(store)
-          .filter(
-              it ->
-                  found.equals(Optional.of(it.identity))
-                      && it.fingerprint.equals(store.fingerprint().orElse("")));
+          .filter(it ->
+              found.equals(Optional.of(it.identity))
+                  && it.fingerprint.equals(store.fingerprint().orElse("")));
     } catch (DamagedRecordException e) {
       return Optional.empty();
     }
@@ -105,10 +104,8 @@ public record Recovery(LockspaceIdentity identity, String fingerprint, List<Stri
       long now = host.clock().bootNanos();
       if (live.isPresent()
           || hosts.stream()
-              .allMatch(
-                  it ->
-                      now - it.renewed()
-                          > FencedHost.interval(it.record().ioTimeout()).toNanos())) {
+              .allMatch(it ->
+                  now - it.renewed() > FencedHost.interval(it.record().ioTimeout()).toNanos())) {
         return live;
       }
       boolean _ = pause.sleep(Duration.ofSeconds(1));

@@ -241,12 +241,11 @@ final class StoreMembership implements AutoCloseable {
   /** Moves to a phase, unless the daemon is ending. Returns the previous state. */
   private State enter(Phase phase, Optional<Problem> obstacle) {
     State before =
-        state.getAndUpdate(
-            it ->
-                it.phase() == Phase.RETIRED || it.phase() == Phase.ENDED
-                    ? it
-                    : new State(
-                        phase, it.since(), obstacle, it.failures() + (obstacle.isEmpty() ? 0 : 1)));
+        state.getAndUpdate(it ->
+            it.phase() == Phase.RETIRED || it.phase() == Phase.ENDED
+                ? it
+                : new State(
+                    phase, it.since(), obstacle, it.failures() + (obstacle.isEmpty() ? 0 : 1)));
     changed.raise();
     return before;
   }
@@ -660,12 +659,10 @@ final class StoreMembership implements AutoCloseable {
     try {
       // Unlike hostsIfKnown, hostStatus also answers while the lockspace is being joined.
       return lockspaces.hostStatus(name).stream()
-          .filter(
-              host ->
-                  hostId.equals(OptionalLong.of(host.hostId())) && host.state() != HostState.FREE)
-          .map(
-              host ->
-                  host.respite().extra().plusSeconds(host.fireTimeout() - services.fireTimeout()))
+          .filter(host ->
+              hostId.equals(OptionalLong.of(host.hostId())) && host.state() != HostState.FREE)
+          .map(host ->
+              host.respite().extra().plusSeconds(host.fireTimeout() - services.fireTimeout()))
           .filter(Duration::isPositive)
           .findAny()
           .orElse(Duration.ZERO);

@@ -119,15 +119,14 @@ final class StoreOutagePort implements OutagePort {
   public Optional<OutagePolicy> policy() {
     OutageSettings settings = services.config().outages();
     Optional<Duration> announced = announced().map(AnnouncedOutage::length);
-    return requestedSettings.map(
-        known ->
-            new OutagePolicy(
-                known.format().map(StoreFormat.LEASEHOLD::equals),
-                Collections.max(List.of(settings.tolerance(), announced.orElse(Duration.ZERO))),
-                announced.isPresent(),
-                settings.failsOverFast() && (expectsRestart || !known.failsOverFast())
-                    ? Duration.ZERO
-                    : settings.isolation()));
+    return requestedSettings.map(known ->
+        new OutagePolicy(
+            known.format().map(StoreFormat.LEASEHOLD::equals),
+            Collections.max(List.of(settings.tolerance(), announced.orElse(Duration.ZERO))),
+            announced.isPresent(),
+            settings.failsOverFast() && (expectsRestart || !known.failsOverFast())
+                ? Duration.ZERO
+                : settings.isolation()));
   }
 
   private Optional<AnnouncedOutage> announced() {
@@ -270,10 +269,9 @@ final class StoreOutagePort implements OutagePort {
         .forEach(host -> names.putIfAbsent(host.hostId(), HostNames.displayName(host.ownerName())));
     return outages()
         .view(LOCKSPACE)
-        .map(
-            view ->
-                new OutageStanding(
-                    store.address(), view, outages().peers(LOCKSPACE), names, announced()));
+        .map(view ->
+            new OutageStanding(
+                store.address(), view, outages().peers(LOCKSPACE), names, announced()));
   }
 
   /**
@@ -363,13 +361,12 @@ final class StoreOutagePort implements OutagePort {
 
   private void saveContacts(UUID identity, Map<Long, Contact> witnesses) throws IOException {
     List<Fields> items = new ArrayList<>();
-    witnesses.forEach(
-        (hostId, contact) ->
-            items.add(
-                new Fields()
-                    .put("host_id", hostId)
-                    .put("name", contact.name())
-                    .putAll("address", contact.addresses())));
+    witnesses.forEach((hostId, contact) ->
+        items.add(
+            new Fields()
+                .put("host_id", hostId)
+                .put("name", contact.name())
+                .putAll("address", contact.addresses())));
     Fields fields = new Fields().put("store", identity).putItems("witness", items);
     memory.replace(contactsName(), CONTACTS.encode(fields));
   }

@@ -66,12 +66,11 @@ public final class StoreSplitNotes implements SplitNotes {
   public void save(Set<StaleRecord> records) throws IOException {
     List<Fields> items =
         records.stream()
-            .map(
-                record ->
-                    new Fields()
-                        .put("host_id", record.hostId())
-                        .put("generation", Long.toUnsignedString(record.generation()))
-                        .put("timestamp", Long.toUnsignedString(record.timestamp())))
+            .map(record ->
+                new Fields()
+                    .put("host_id", record.hostId())
+                    .put("generation", Long.toUnsignedString(record.generation()))
+                    .put("timestamp", Long.toUnsignedString(record.timestamp())))
             .toList();
     memory.save(name, KIND, new Fields().putItems("host", items));
   }

@@ -183,9 +183,8 @@ final class Daemon {
     ProblemRegistry problems = new ProblemRegistry(events);
     directory
         .foreignFilesWarning()
-        .ifPresent(
-            why ->
-                problems.begin("run directory", ProblemKind.FOREIGN_FILES.problem().because(why)));
+        .ifPresent(why ->
+            problems.begin("run directory", ProblemKind.FOREIGN_FILES.problem().because(why)));
     try (UnixSockets sockets = new UnixSockets()) {
       KeptSockets kept = new KeptSockets(service, inheritedDescriptors, sockets, log::warn);
       DaemonRecovery recovery = recover(ports, kept, events, problems);

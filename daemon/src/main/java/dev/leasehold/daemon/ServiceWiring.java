@@ -64,14 +64,9 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter, Daemon
     starter.start(() -> cluster);
     starter.start(autostart::guestWatch);
     starter.start(() -> autostart);
-    starter.start(
-        () ->
-            new LibvirtService(
-                context,
-                config,
-                cluster,
-                autostart.startListener(),
-                autostart.guestWatch().libvirt()));
+    starter.start(() ->
+        new LibvirtService(
+            context, config, cluster, autostart.startListener(), autostart.guestWatch().libvirt()));
     starter.start(cluster::unprotected);
     Optional<FencingService> _ = startFencing(config);
     return status;

@@ -67,18 +67,17 @@ record RpmPackage(Path sources, Stage stage, Release release, Control control) {
       } else {
         builder.addRequirement("libc.so.6(GLIBC_2.17)(64bit)", "");
       }
-      builder.setHeaderCustomizer(
-          header -> {
-            int time = (int) release.time().getEpochSecond();
-            header.putInt(RpmTag.BUILDTIME, time);
-            header.putInt(RpmTag.CHANGELOG_TIMESTAMP, time);
-            header.putStringArray(
-                RpmTag.CHANGELOG_AUTHOR, Control.MAINTAINER + " - " + release.version() + "-1");
-            header.putStringArray(RpmTag.CHANGELOG_TEXT, "- See CHANGELOG.md in the sources.");
-            if (control == Control.PROGRAM) {
-              triggers(header);
-            }
-          });
+      builder.setHeaderCustomizer(header -> {
+        int time = (int) release.time().getEpochSecond();
+        header.putInt(RpmTag.BUILDTIME, time);
+        header.putInt(RpmTag.CHANGELOG_TIMESTAMP, time);
+        header.putStringArray(
+            RpmTag.CHANGELOG_AUTHOR, Control.MAINTAINER + " - " + release.version() + "-1");
+        header.putStringArray(RpmTag.CHANGELOG_TEXT, "- See CHANGELOG.md in the sources.");
+        if (control == Control.PROGRAM) {
+          triggers(header);
+        }
+      });
       files(builder.newContext());
       builder.build();
     }

@@ -53,9 +53,8 @@ public final class OutageText {
     }
     return outage
         .announcedUntil()
-        .map(
-            end ->
-                "an outage is announced until " + ClockTime.of(end, end) + ", and failover waits")
+        .map(end ->
+            "an outage is announced until " + ClockTime.of(end, end) + ", and failover waits")
         .orElse("no other host needs to be asked");
   }
 

@@ -86,11 +86,10 @@ record CleanupRun(ConfigFiles files, LeaseDirectory directory, int ioTimeout, Te
     try {
       return GuestStores.readOnly(directory.path()).records().stream()
           .filter(GuestRecord::wantsFailover)
-          .flatMap(
-              guest ->
-                  Stream.concat(
-                      Stream.of(guest.claimLease()),
-                      guest.leases().stream().map(GuestRecord.RecordedLease::name)))
+          .flatMap(guest ->
+              Stream.concat(
+                  Stream.of(guest.claimLease()),
+                  guest.leases().stream().map(GuestRecord.RecordedLease::name)))
           .collect(Collectors.toSet());
     } catch (IOException e) {
       // Leases are cleaned up without the key, too. A missing lockspace has its own message.

@@ -274,9 +274,8 @@ public final class KeyCommand extends Subcommand implements Audited {
             .map(HostRecord::name)
             .toList();
     return HostKeys.of(records, it -> live.contains(it.member()), offers, now).stream()
-        .map(
-            it ->
-                here.contains(it.host()) ? new HostKeys(it.host(), own, true, it.lastOffer()) : it)
+        .map(it ->
+            here.contains(it.host()) ? new HostKeys(it.host(), own, true, it.lastOffer()) : it)
         .toList();
   }
 

@@ -115,19 +115,18 @@ record StolenKey(Map<String, Policy> kept, String consequences) {
     Map<String, Policy> kept = new TreeMap<>();
     List<String> keptLines = new ArrayList<>();
     List<String> endedLines = new ArrayList<>();
-    policies.forEach(
-        (id, policy) -> {
-          String name =
-              PlacementRules.hostOf(id).map("host "::concat).orElse(names.getOrDefault(id, id));
-          Optional<Policy> restrictions = policy.restrictionsAt(now);
-          if (restrictions.isPresent()) {
-            kept.put(id, restrictions.get());
-            keptLines.add(name + ": " + describe(restrictions.get(), now));
-          }
-          if (policy.ha().orElse(false)) {
-            endedLines.add(name);
-          }
-        });
+    policies.forEach((id, policy) -> {
+      String name =
+          PlacementRules.hostOf(id).map("host "::concat).orElse(names.getOrDefault(id, id));
+      Optional<Policy> restrictions = policy.restrictionsAt(now);
+      if (restrictions.isPresent()) {
+        kept.put(id, restrictions.get());
+        keptLines.add(name + ": " + describe(restrictions.get(), now));
+      }
+      if (policy.ha().orElse(false)) {
+        endedLines.add(name);
+      }
+    });
     return new StolenKey(
         kept,
         RECORDS

@@ -175,11 +175,9 @@ public final class CheckCommand extends Subcommand {
         .forEach(store -> found.addAll(OutageCheck.of(host, config, store)));
     outages.stream()
         .filter(outage -> !outage.witnesses().isEmpty())
-        .flatMap(
-            outage ->
-                SwitchCheck.of(
-                    host.root(), config, outage.store(), witnessAddresses(leases, outage))
-                    .stream())
+        .flatMap(outage ->
+            SwitchCheck.of(host.root(), config, outage.store(), witnessAddresses(leases, outage))
+                .stream())
         .findFirst()
         .ifPresent(found::add);
     return found;

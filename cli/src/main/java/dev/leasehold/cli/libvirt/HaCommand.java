@@ -249,10 +249,9 @@ public final class HaCommand extends Subcommand implements Audited {
     for (String subject : new TreeSet<>(policies.keySet())) {
       if (policies.getOrDefault(subject, Policy.DEFAULT).rules().isReserved()) {
         PlacementRules.hostOf(subject)
-            .ifPresent(
-                it ->
-                    terminal.print(
-                        "Host %s is reserved for its own guests.\n".formatted(Printable.line(it))));
+            .ifPresent(it ->
+                terminal.print(
+                    "Host %s is reserved for its own guests.\n".formatted(Printable.line(it))));
       }
     }
   }

@@ -84,14 +84,12 @@ record LocalGuest(String host, UUID uuid) {
       String guest, Map<String, List<Listed>> byHost, List<GuestRecord> records) {
     Set<UUID> recorded = records.stream().map(GuestRecord::uuid).collect(Collectors.toSet());
     List<LocalGuest> found = new ArrayList<>();
-    byHost.forEach(
-        (host, guests) ->
-            guests.stream()
-                .filter(it -> it.name().equals(guest) || it.uuid().toString().equals(guest))
-                .filter(
-                    it -> it.protection() == Protection.NOT_NEEDED || it.localDisk().isPresent())
-                .filter(it -> !recorded.contains(it.uuid()))
-                .forEach(it -> found.add(new LocalGuest(host, it.uuid()))));
+    byHost.forEach((host, guests) ->
+        guests.stream()
+            .filter(it -> it.name().equals(guest) || it.uuid().toString().equals(guest))
+            .filter(it -> it.protection() == Protection.NOT_NEEDED || it.localDisk().isPresent())
+            .filter(it -> !recorded.contains(it.uuid()))
+            .forEach(it -> found.add(new LocalGuest(host, it.uuid()))));
     return found;
   }
 }

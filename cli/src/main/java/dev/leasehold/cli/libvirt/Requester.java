@@ -143,10 +143,8 @@ final class Requester {
     /** Whether a stop was refused in a way that a start or a move of the guest would explain. */
     boolean mayHaveMissedGuest() {
       return last.flatMap(Reply::failure)
-          .filter(
-              it ->
-                  it.code() == RequestOutcome.Code.BUSY
-                      || it.code() == RequestOutcome.Code.NOT_STOPPED)
+          .filter(it ->
+              it.code() == RequestOutcome.Code.BUSY || it.code() == RequestOutcome.Code.NOT_STOPPED)
           .isPresent();
     }
 
@@ -232,10 +230,8 @@ final class Requester {
     // arriving by migration: only the source can cancel a migration.
     boolean isOwn =
         process
-            .filter(
-                it ->
-                    kind == Request.Kind.STOP
-                        && !it.status().is(DomainStatus.Operation.MIGRATION_IN))
+            .filter(it ->
+                kind == Request.Kind.STOP && !it.status().is(DomainStatus.Operation.MIGRATION_IN))
             .isPresent();
     if (isOwn || record.isEmpty()) {
       return machine.name();

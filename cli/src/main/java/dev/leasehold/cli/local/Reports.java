@@ -107,10 +107,9 @@ public final class Reports {
     // The storage may hang, and an alarm must not wait for it.
     boolean isUrgent =
         problems.stream()
-            .anyMatch(
-                it ->
-                    it.kind() == ProblemKind.DAEMON_DOWN
-                        || (detail == Detail.VERDICT && it.isAlarming()));
+            .anyMatch(it ->
+                it.kind() == ProblemKind.DAEMON_DOWN
+                    || (detail == Detail.VERDICT && it.isAlarming()));
     if ((isOwnStatus && daemon.here().isEmpty()) || (purpose == Purpose.STATUS && isUrgent)) {
       StatusDocument report = maker.withoutReading(host);
       return new Reported(directory, report, /* hasStore= */ false);
@@ -166,10 +165,9 @@ public final class Reports {
               .flatMap(ask)
               .filter(it -> other.isPresent() || it.store().hangs());
     }
-    return report.map(
-        it ->
-            new Reported(
-                new LeaseDirectory(it.leaseDir(), directory.origin()), it, /* hasStore= */ true));
+    return report.map(it ->
+        new Reported(
+            new LeaseDirectory(it.leaseDir(), directory.origin()), it, /* hasStore= */ true));
   }
 
   /** Returns the problems that this host's daemon reports, without any access to the storage. */

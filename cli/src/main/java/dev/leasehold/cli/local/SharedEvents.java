@@ -116,23 +116,22 @@ record SharedEvents(
       }
     }
     Map<String, String> missing = new TreeMap<>();
-    hosts.forEach(
-        (host, isLive) -> {
-          UUID id = SealedHistory.idOf(host);
-          SealedHistory.Part part = parts.get(id);
-          if (part == null) {
-            String why = faults.getOrDefault(id, "it has published none");
-            missing.put(
-                host,
-                "the events of host %s are missing: %s; run \"leasehold events\" there"
-                    .formatted(host, why));
-          } else if (!isLive) {
-            missing.put(
-                host,
-                "events of host %s after %s may be missing: this host sees no heartbeat of it"
-                    .formatted(host, ClockTime.withDate(part.written())));
-          }
-        });
+    hosts.forEach((host, isLive) -> {
+      UUID id = SealedHistory.idOf(host);
+      SealedHistory.Part part = parts.get(id);
+      if (part == null) {
+        String why = faults.getOrDefault(id, "it has published none");
+        missing.put(
+            host,
+            "the events of host %s are missing: %s; run \"leasehold events\" there"
+                .formatted(host, why));
+      } else if (!isLive) {
+        missing.put(
+            host,
+            "events of host %s after %s may be missing: this host sees no heartbeat of it"
+                .formatted(host, ClockTime.withDate(part.written())));
+      }
+    });
     return new SharedEvents(List.copyOf(parts.values()), missing, Optional.empty());
   }
 }

@@ -78,11 +78,10 @@ public final class WatchedRead {
       Read<E> read, Supplier<Optional<String>> outage, String store, Duration interval)
       throws Failure, E {
     FutureTask<Optional<String>> task =
-        new FutureTask<>(
-            () -> {
-              read.run();
-              return Optional.empty();
-            });
+        new FutureTask<>(() -> {
+          read.run();
+          return Optional.empty();
+        });
     Thread.ofPlatform().daemon().start(task);
     for (int poll = 0; poll < MAX_POLLS; poll++) {
       try {

@@ -236,10 +236,9 @@ final class PoolPart {
     return directories.stream()
         .flatMap(directory -> LibvirtFiles.names(directory).stream())
         .distinct()
-        .filter(
-            guest ->
-                directories.stream().anyMatch(directory -> namesDefault(directory, guest))
-                    || anyNamesDefault(snapshots.resolve(guest)))
+        .filter(guest ->
+            directories.stream().anyMatch(directory -> namesDefault(directory, guest))
+                || anyNamesDefault(snapshots.resolve(guest)))
         .sorted()
         .toList();
   }

@@ -51,12 +51,11 @@ final class StorePart {
     } else if (site.isFounder()) {
       plan.announce("the cluster that this host has begun to create is completed");
     }
-    ioTimeout.ifPresent(
-        seconds ->
-            plan.step(
-                "the io timeout of all hosts is %d s, because %s"
-                    .formatted(seconds, site.store().deadHostStall().orElseThrow().description()),
-                _ -> site.set(Key.IO_TIMEOUT, Integer.toString(seconds))));
+    ioTimeout.ifPresent(seconds ->
+        plan.step(
+            "the io timeout of all hosts is %d s, because %s"
+                .formatted(seconds, site.store().deadHostStall().orElseThrow().description()),
+            _ -> site.set(Key.IO_TIMEOUT, Integer.toString(seconds))));
     if (hasLeaseholdFormat) {
       noteStall(plan, site);
       if (site.lockspace().isPresent() && !site.hasLeaseholdFormat()) {

@@ -171,22 +171,21 @@ final class Participant implements AutoCloseable {
     List<String> rates = new ArrayList<>();
     // The delay until a stamp is seen varies with the speed of the storage.
     long slowest = results.writes.slowestNanos() + results.reads.slowestNanos();
-    seen.forEach(
-        (hostId, host) -> {
-          Optional<ClockRate.Rate> found = host.clock().rate();
-          if (ours.contains(hostId) || found.isEmpty()) {
-            return;
-          }
-          double drift = found.get().drift();
-          double unsure = 2.0 * slowest / found.get().nanos() + 0.002;
-          String rate =
-              String.format(
-                  Locale.ROOT, "host id %d %+.2f %% (± %.2f)", hostId, drift * 100, unsure * 100);
-          rates.add(rate);
-          if (Math.abs(drift) > MAX_DRIFT + unsure) {
-            results.failed(Check.CLOCKS, rate);
-          }
-        });
+    seen.forEach((hostId, host) -> {
+      Optional<ClockRate.Rate> found = host.clock().rate();
+      if (ours.contains(hostId) || found.isEmpty()) {
+        return;
+      }
+      double drift = found.get().drift();
+      double unsure = 2.0 * slowest / found.get().nanos() + 0.002;
+      String rate =
+          String.format(
+              Locale.ROOT, "host id %d %+.2f %% (± %.2f)", hostId, drift * 100, unsure * 100);
+      rates.add(rate);
+      if (Math.abs(drift) > MAX_DRIFT + unsure) {
+        results.failed(Check.CLOCKS, rate);
+      }
+    });
     if (rates.isEmpty()) {
       results.add(Check.CLOCKS, Results.Outcome.SKIPPED, "no other host took part");
     } else {

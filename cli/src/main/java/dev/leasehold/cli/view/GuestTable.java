@@ -54,9 +54,8 @@ public final class GuestTable {
         .filter(Guest::isAway)
         .forEach(it -> byHome.merge(it.home().orElseThrow(), it.name(), (a, b) -> a + ", " + b));
     StringBuilder text = new StringBuilder();
-    byHome.forEach(
-        (home, names) ->
-            text.append(Printable.line("away from " + home + ": " + names)).append('\n'));
+    byHome.forEach((home, names) ->
+        text.append(Printable.line("away from " + home + ": " + names)).append('\n'));
     return byHome.isEmpty() ? "" : text + "to send guests home: leasehold home\n";
   }
 

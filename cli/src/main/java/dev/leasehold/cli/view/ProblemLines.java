@@ -65,10 +65,9 @@ final class ProblemLines {
       incident.action().ifPresent(it -> text.append("\n    what to do: ").append(it));
       lines.stream()
           .limit(1)
-          .forEach(
-              it ->
-                  text.append("\n    - ")
-                      .append(ProblemText.oneLine(ProblemText.message(it.problem()))));
+          .forEach(it ->
+              text.append("\n    - ")
+                  .append(ProblemText.oneLine(ProblemText.message(it.problem()))));
     } else {
       ProblemText.Line cause = lines.getFirst();
       text.append(

@@ -284,11 +284,10 @@ public final class StatusText {
         .map(view::holding)
         .filter(Holding::isKept)
         .findFirst()
-        .map(
-            holding ->
-                holding.who().orElse("its process")
-                    + " has ended"
-                    + holding.host().map(host -> host.free(holding.now())).orElse(""));
+        .map(holding ->
+            holding.who().orElse("its process")
+                + " has ended"
+                + holding.host().map(host -> host.free(holding.now())).orElse(""));
   }
 
   /** Adds the row of one holder. */

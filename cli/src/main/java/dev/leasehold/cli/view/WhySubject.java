@@ -270,11 +270,10 @@ record WhySubject(LeaseDirectory directory, String operand, String lease, Option
       List<GuestRecord> records, DiskOwnership rule, List<String> disks, String here) {
     DiskAliases aliases = new DiskAliases(Path.of(directory.path()));
     return disks.stream()
-        .flatMap(
-            disk ->
-                aliases.usersOf(disk, records).stream()
-                    .filter(it -> rule.isRival(it) && !isKnownOn(here, it))
-                    .map(owner -> rule.refusal(owner, disk)))
+        .flatMap(disk ->
+            aliases.usersOf(disk, records).stream()
+                .filter(it -> rule.isRival(it) && !isKnownOn(here, it))
+                .map(owner -> rule.refusal(owner, disk)))
         .findFirst();
   }
 
@@ -291,12 +290,11 @@ record WhySubject(LeaseDirectory directory, String operand, String lease, Option
     AtomicReference<Optional<T>> answer = new AtomicReference<>(Optional.empty());
     if (!isPath() && !directory.isDefault()) {
       try {
-        view.read(
-            () ->
-                answer.set(
-                    query.ask(
-                        GuestStore.of(
-                            HostPorts.system(), StateDirectory.path(), view.directory().path()))));
+        view.read(() ->
+            answer.set(
+                query.ask(
+                    GuestStore.of(
+                        HostPorts.system(), StateDirectory.path(), view.directory().path()))));
       } catch (IOException e) {
         if (Reason.isNoAnswer(e)) {
           String message =

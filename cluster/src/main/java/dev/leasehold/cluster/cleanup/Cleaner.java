@@ -189,11 +189,10 @@ public final class Cleaner {
     AtomicInteger count = new AtomicInteger();
     List<Consumer<Surveyed>> workers = new ArrayList<>();
     for (Claim claim : claims.subList(0, Math.min(claims.size(), remover.width()))) {
-      workers.add(
-          lease -> {
-            remove(lease, hostId, claim);
-            done.accept(count.incrementAndGet());
-          });
+      workers.add(lease -> {
+        remove(lease, hostId, claim);
+        done.accept(count.incrementAndGet());
+      });
     }
     inParallel(List.copyOf(candidates), workers);
     claims.forEach(Claim::close);
@@ -243,12 +242,11 @@ public final class Cleaner {
     AtomicInteger next = new AtomicInteger();
     try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
       for (Consumer<T> worker : workers) {
-        threads.execute(
-            () -> {
-              for (int at = next.getAndIncrement(); at < work.size(); at = next.getAndIncrement()) {
-                worker.accept(work.get(at));
-              }
-            });
+        threads.execute(() -> {
+          for (int at = next.getAndIncrement(); at < work.size(); at = next.getAndIncrement()) {
+            worker.accept(work.get(at));
+          }
+        });
       }
     }
   }

@@ -142,15 +142,14 @@ public final class TimedCalls implements BoundedCalls {
   private <T> FutureTask<T> begun(String what, Query<T> call, IoProgress progress)
       throws LeaseFailure {
     FutureTask<T> task =
-        new FutureTask<>(
-            () -> {
-              try {
-                return call.get();
-              } finally {
-                running.remove(progress);
-                free.release();
-              }
-            });
+        new FutureTask<>(() -> {
+          try {
+            return call.get();
+          } finally {
+            running.remove(progress);
+            free.release();
+          }
+        });
     try {
       running.add(progress);
       threads.execute(() -> progress.track(task));

@@ -185,11 +185,10 @@ public final class ClusterKey {
               .formatted(file));
     }
     return parse(new String(text, StandardCharsets.UTF_8))
-        .orElseThrow(
-            () ->
-                new ClusterKeyException(
-                    "the cluster key %s is damaged. Bring it again from another host: %s"
-                        .formatted(file, FETCH)));
+        .orElseThrow(() ->
+            new ClusterKeyException(
+                "the cluster key %s is damaged. Bring it again from another host: %s"
+                    .formatted(file, FETCH)));
   }
 
   /**

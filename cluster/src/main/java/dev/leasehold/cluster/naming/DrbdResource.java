@@ -20,12 +20,11 @@ record DrbdResource(String name, String settings) {
   /** Parses the output of {@code drbdsetup show all}. */
   static List<DrbdResource> parse(List<String> lines) {
     return Stream.of(String.join("\n", lines).split("(?m)(?=^resource )", -1))
-        .flatMap(
-            text ->
-                RESOURCE
-                    .matcher(text)
-                    .results()
-                    .map(head -> new DrbdResource(head.group(1), text.replaceAll("[ \t]+", " "))))
+        .flatMap(text ->
+            RESOURCE
+                .matcher(text)
+                .results()
+                .map(head -> new DrbdResource(head.group(1), text.replaceAll("[ \t]+", " "))))
         .toList();
   }
 

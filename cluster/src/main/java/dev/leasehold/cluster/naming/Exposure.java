@@ -111,11 +111,10 @@ final class Exposure {
         .map(it -> "below the empty mount point " + it.point())
         .or(() -> exportList(real).map(list -> "exported according to /" + list))
         .or(() -> bricksAbove(real).findAny().map(_ -> "in a brick of GlusterFS"))
-        .or(
-            () ->
-                new StorageLayers(facts, _ -> Optional.empty())
-                    .remoteBelow(deviceOf(real))
-                    .map(it -> "on " + it + ", which may be replicated or on a SAN"));
+        .or(() ->
+            new StorageLayers(facts, _ -> Optional.empty())
+                .remoteBelow(deviceOf(real))
+                .map(it -> "on " + it + ", which may be replicated or on a SAN"));
   }
 
   Optional<ConfiguredMounts.Missing> missingMount(Path real) {

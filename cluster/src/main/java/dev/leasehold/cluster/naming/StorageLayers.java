@@ -144,16 +144,15 @@ public final class StorageLayers {
     return resource
         .get()
         .splitRisk(programs)
-        .map(
-            risk ->
-                Topic.REPLICATION.unsafe(
-                    ProblemKind.STORAGE_UNSUITABLE,
-                    ("%s is on the DRBD resource %s, which %s: if the replication link fails, each"
-                            + " host writes to a copy of its own (split brain)")
-                        .formatted(subject, resource.get().name(), risk),
-                    "set \"quorum majority\" with a third node (DRBD 9), or \"fencing"
-                        + " resource-and-stonith\" with a fence-peer handler that powers the other"
-                        + " host off"));
+        .map(risk ->
+            Topic.REPLICATION.unsafe(
+                ProblemKind.STORAGE_UNSUITABLE,
+                ("%s is on the DRBD resource %s, which %s: if the replication link fails, each"
+                        + " host writes to a copy of its own (split brain)")
+                    .formatted(subject, resource.get().name(), risk),
+                "set \"quorum majority\" with a third node (DRBD 9), or \"fencing"
+                    + " resource-and-stonith\" with a fence-peer handler that powers the other"
+                    + " host off"));
   }
 
   private Optional<Problem> rbd(String subject, Device device) {

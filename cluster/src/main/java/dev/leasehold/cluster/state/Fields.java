@@ -59,15 +59,14 @@ public final class Fields {
   public List<Fields> items(String list) {
     String prefix = list + ".";
     Map<String, Fields> items = new LinkedHashMap<>();
-    values.forEach(
-        (key, all) -> {
-          int dot = key.indexOf('.', prefix.length());
-          if (key.startsWith(prefix) && dot >= 0) {
-            items
-                .computeIfAbsent(key.substring(0, dot), _ -> new Fields())
-                .putAll(key.substring(dot + 1), all);
-          }
-        });
+    values.forEach((key, all) -> {
+      int dot = key.indexOf('.', prefix.length());
+      if (key.startsWith(prefix) && dot >= 0) {
+        items
+            .computeIfAbsent(key.substring(0, dot), _ -> new Fields())
+            .putAll(key.substring(dot + 1), all);
+      }
+    });
     return List.copyOf(items.values());
   }
 

@@ -55,22 +55,21 @@ final class CatalogedRecords implements Records {
 
   @Override
   public Optional<byte[]> read(String name) throws IOException {
-    return reading(
-        device -> {
-          Optional<Extent> extent = device.catalog().find(name);
-          while (extent.isPresent()) {
-            Optional<Copy> copy = device.copies(extent.get()).read();
-            if (copy.isPresent()) {
-              return Optional.of(copy.get().content());
-            }
-            Optional<Extent> moved = device.catalog().find(name);
-            if (moved.equals(extent)) {
-              throw new DamagedRecordException("none of its three copies is sound");
-            }
-            extent = moved;
-          }
-          return Optional.empty();
-        });
+    return reading(device -> {
+      Optional<Extent> extent = device.catalog().find(name);
+      while (extent.isPresent()) {
+        Optional<Copy> copy = device.copies(extent.get()).read();
+        if (copy.isPresent()) {
+          return Optional.of(copy.get().content());
+        }
+        Optional<Extent> moved = device.catalog().find(name);
+        if (moved.equals(extent)) {
+          throw new DamagedRecordException("none of its three copies is sound");
+        }
+        extent = moved;
+      }
+      return Optional.empty();
+    });
   }
 
   @Override
@@ -80,17 +79,15 @@ final class CatalogedRecords implements Records {
       throw new IOException(describe(name) + " has an invalid name, or is too long");
     }
     Extent _ =
-        writing(
-            device -> {
-              Optional<Extent> extent =
-                  device.catalog().find(name).filter(it -> it.pages() >= pages);
-              if (extent.isPresent() && device.overwrite(name, extent.get(), content)) {
-                return extent.get();
-              }
-              // If the device is full, fail before the guard is taken.
-              Extent _ = device.allocate(name, pages);
-              return device.guarded(guard -> device.move(name, content, guard));
-            });
+        writing(device -> {
+          Optional<Extent> extent = device.catalog().find(name).filter(it -> it.pages() >= pages);
+          if (extent.isPresent() && device.overwrite(name, extent.get(), content)) {
+            return extent.get();
+          }
+          // If the device is full, fail before the guard is taken.
+          Extent _ = device.allocate(name, pages);
+          return device.guarded(guard -> device.move(name, content, guard));
+        });
   }
 
   @Override
@@ -107,17 +104,15 @@ final class CatalogedRecords implements Records {
   private boolean change(String name, BiFunction<RecordCatalog, Extent, RecordCatalog> change)
       throws IOException {
     return reading(device -> device.catalog().find(name).isPresent())
-        && writing(
-            device ->
-                device.guarded(
-                    guard -> {
-                      RecordCatalog catalog = device.catalog();
-                      Optional<Extent> extent = catalog.find(name);
-                      if (extent.isPresent()) {
-                        device.publish(change.apply(catalog, extent.get()), guard);
-                      }
-                      return extent.isPresent();
-                    }));
+        && writing(device ->
+            device.guarded(guard -> {
+              RecordCatalog catalog = device.catalog();
+              Optional<Extent> extent = catalog.find(name);
+              if (extent.isPresent()) {
+                device.publish(change.apply(catalog, extent.get()), guard);
+              }
+              return extent.isPresent();
+            }));
   }
 
   @Override
@@ -137,18 +132,17 @@ final class CatalogedRecords implements Records {
 
   /** Measures the records' pages and their catalog, and returns whichever is fuller. */
   RecordRoom room() throws IOException {
-    return reading(
-        device -> {
-          RecordCatalog catalog = device.catalog();
-          double ofPages = catalog.usedShareOfPages(device.stripes);
-          double ofCatalog = (double) catalog.encode().length / DeviceLayout.AREA;
-          return ofPages >= ofCatalog
-              ? new RecordRoom(ofPages, "its area for the records of guests", enlargement(path))
-              : new RecordRoom(
-                  ofCatalog,
-                  "its catalog of records",
-                  "the catalog cannot grow, so move some hosts and their guests to a new cluster");
-        });
+    return reading(device -> {
+      RecordCatalog catalog = device.catalog();
+      double ofPages = catalog.usedShareOfPages(device.stripes);
+      double ofCatalog = (double) catalog.encode().length / DeviceLayout.AREA;
+      return ofPages >= ofCatalog
+          ? new RecordRoom(ofPages, "its area for the records of guests", enlargement(path))
+          : new RecordRoom(
+              ofCatalog,
+              "its catalog of records",
+              "the catalog cannot grow, so move some hosts and their guests to a new cluster");
+    });
   }
 
   /** Returns advice on how to give a device more room for records. */
@@ -289,11 +283,10 @@ final class CatalogedRecords implements Records {
       return catalog
           .allocate(Math.min(pages + pages / 4, RecordCatalog.MAX_PAGES), stripes)
           .or(() -> catalog.allocate(pages, stripes))
-          .orElseThrow(
-              () ->
-                  new IOException(
-                      "the lease device %s has no room for the record %s; %s"
-                          .formatted(path, name, enlargement(path))));
+          .orElseThrow(() ->
+              new IOException(
+                  "the lease device %s has no room for the record %s; %s"
+                      .formatted(path, name, enlargement(path))));
     }
 
     /** Writes a record to a new extent, which then replaces its old one. */

@@ -51,30 +51,28 @@ record DeviceHistory(CatalogedRecords records, Clock clock) implements HistoryAr
 
   @Override
   public List<UUID> ids() throws IOException {
-    return records.reading(
-        device -> {
-          Set<UUID> ids = new LinkedHashSet<>();
-          for (int page : usableCells(device, 0)) {
-            cellAt(device, page).map(Cell::id).ifPresent(ids::add);
-          }
-          return List.copyOf(ids);
-        });
+    return records.reading(device -> {
+      Set<UUID> ids = new LinkedHashSet<>();
+      for (int page : usableCells(device, 0)) {
+        cellAt(device, page).map(Cell::id).ifPresent(ids::add);
+      }
+      return List.copyOf(ids);
+    });
   }
 
   @Override
   public Optional<byte[]> read(UUID id) throws IOException {
-    return records.reading(
-        device -> {
-          for (int page : usableCells(device, id.getLeastSignificantBits())) {
-            Optional<Cell> cell = cellAt(device, page).filter(it -> it.id().equals(id));
-            if (cell.isPresent()) {
-              byte[] content = new byte[cell.get().content().remaining()];
-              cell.get().content().get(content);
-              return Optional.of(content);
-            }
-          }
-          return Optional.empty();
-        });
+    return records.reading(device -> {
+      for (int page : usableCells(device, id.getLeastSignificantBits())) {
+        Optional<Cell> cell = cellAt(device, page).filter(it -> it.id().equals(id));
+        if (cell.isPresent()) {
+          byte[] content = new byte[cell.get().content().remaining()];
+          cell.get().content().get(content);
+          return Optional.of(content);
+        }
+      }
+      return Optional.empty();
+    });
   }
 
   @Override
@@ -89,14 +87,11 @@ record DeviceHistory(CatalogedRecords records, Clock clock) implements HistoryAr
         .putLong(clock.wallTime().getEpochSecond())
         .put(content);
     int _ =
-        records.writing(
-            device -> {
-              int page = cellFor(device, id);
-              device
-                  .inCatalogStripe(page, CELL_PAGES)
-                  .write(cell, () -> requireUsable(device, page));
-              return page;
-            });
+        records.writing(device -> {
+          int page = cellFor(device, id);
+          device.inCatalogStripe(page, CELL_PAGES).write(cell, () -> requireUsable(device, page));
+          return page;
+        });
   }
 
   /** Returns the first page of the record's own cell, else of a free one, else of the oldest. */

@@ -130,9 +130,8 @@ final class DeviceStore extends LeaseStore {
 
   /** The number of further leases that the device has room for. */
   long room() throws LeaseFailure {
-    return reading(
-        device ->
-            LeaseDevice.required(device, TIMEOUT).names().stream().filter(Name::isEmpty).count());
+    return reading(device ->
+        LeaseDevice.required(device, TIMEOUT).names().stream().filter(Name::isEmpty).count());
   }
 
   /** The size of the device in bytes. */
@@ -210,29 +209,28 @@ final class DeviceStore extends LeaseStore {
    */
   private DeviceLayout requireEmpty(long bytes, LeaseholdConfig config, LongConsumer progress)
       throws LeaseFailure {
-    return reading(
-        device -> {
-          DeviceLayout layout =
-              DeviceLayout.of(
-                  StoreAddress.LOCKSPACE,
-                  device.ioUnit(),
-                  size() - DeviceRecords.BYTES - RecordCatalog.shareOf(size()));
-          if (layout.slots() == 0) {
-            throw LeaseFailure.unavailable(
-                path() + " is too small for leases; it needs 6 MiB, and 1 MiB for each disk");
-          }
-          OptionalLong foreign =
-              new DeviceFormat(device, bytes, layout, config.timing(), host.clock())
-                  .firstForeign(progress);
-          if (foreign.isPresent() && LeaseDevice.on(device, TIMEOUT).isEmpty()) {
-            throw LeaseFailure.unavailable(
-                ("%s holds data (at byte %s) and is not a lease device, so it is left alone; check"
-                        + " the name. Only if it is a new volume, which no host uses and on which"
-                        + " nothing is needed, fill it with zeros first: blkdiscard --zeroout %s")
-                    .formatted(path(), foreign.getAsLong(), ShellWord.of(path())));
-          }
-          return layout;
-        });
+    return reading(device -> {
+      DeviceLayout layout =
+          DeviceLayout.of(
+              StoreAddress.LOCKSPACE,
+              device.ioUnit(),
+              size() - DeviceRecords.BYTES - RecordCatalog.shareOf(size()));
+      if (layout.slots() == 0) {
+        throw LeaseFailure.unavailable(
+            path() + " is too small for leases; it needs 6 MiB, and 1 MiB for each disk");
+      }
+      OptionalLong foreign =
+          new DeviceFormat(device, bytes, layout, config.timing(), host.clock())
+              .firstForeign(progress);
+      if (foreign.isPresent() && LeaseDevice.on(device, TIMEOUT).isEmpty()) {
+        throw LeaseFailure.unavailable(
+            ("%s holds data (at byte %s) and is not a lease device, so it is left alone; check"
+                    + " the name. Only if it is a new volume, which no host uses and on which"
+                    + " nothing is needed, fill it with zeros first: blkdiscard --zeroout %s")
+                .formatted(path(), foreign.getAsLong(), ShellWord.of(path())));
+      }
+      return layout;
+    });
   }
 
   @Override

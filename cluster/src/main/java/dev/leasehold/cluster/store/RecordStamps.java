@@ -64,25 +64,22 @@ record RecordStamps(BlockStore device, long start) {
   SortedMap<String, String> read(Map<String, Extent> records) throws LeaseException {
     SortedMap<String, String> stamps = new TreeMap<>();
     Map<Integer, SortedMap<Integer, List<String>>> byArea = new TreeMap<>();
-    records.forEach(
-        (name, record) ->
-            byArea
-                .computeIfAbsent(offsetOf(record) / DeviceLayout.AREA, _ -> new TreeMap<>())
-                .computeIfAbsent(offsetOf(record), _ -> new ArrayList<>())
-                .add(name));
+    records.forEach((name, record) ->
+        byArea
+            .computeIfAbsent(offsetOf(record) / DeviceLayout.AREA, _ -> new TreeMap<>())
+            .computeIfAbsent(offsetOf(record), _ -> new ArrayList<>())
+            .add(name));
     for (SortedMap<Integer, List<String>> byOffset : byArea.values()) {
       int first = byOffset.firstKey();
       int length = byOffset.lastKey() + device.ioUnit() - first;
       try (Block sectors = area().read(first, length, LeaseStore.TIMEOUT)) {
-        byOffset.forEach(
-            (offset, names) -> {
-              long stamp =
-                  sectors.bytes().get(ValueLayout.JAVA_LONG_UNALIGNED, (long) offset - first);
-              for (String name : names) {
-                long id = Objects.requireNonNull(records.get(name)).id();
-                stamps.put(name, id + " " + (stamp == CLEARED ? random() : stamp));
-              }
-            });
+        byOffset.forEach((offset, names) -> {
+          long stamp = sectors.bytes().get(ValueLayout.JAVA_LONG_UNALIGNED, (long) offset - first);
+          for (String name : names) {
+            long id = Objects.requireNonNull(records.get(name)).id();
+            stamps.put(name, id + " " + (stamp == CLEARED ? random() : stamp));
+          }
+        });
       }
     }
     return stamps;

@@ -38,13 +38,12 @@ final class DefaultFile {
     return ENTRY
         .matcher(Files.readString(SHIPPED))
         .results()
-        .map(
-            found ->
-                new Entry(
-                    found.group(3),
-                    found.group(1).substring(2).strip().replace("\n# ", " "),
-                    found.group(2),
-                    found.group(4)))
+        .map(found ->
+            new Entry(
+                found.group(3),
+                found.group(1).substring(2).strip().replace("\n# ", " "),
+                found.group(2),
+                found.group(4)))
         .toList();
   }
 

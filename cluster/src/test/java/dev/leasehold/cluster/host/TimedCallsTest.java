@@ -42,11 +42,10 @@ class TimedCallsTest {
     List<Integer> numbers = IntStream.range(0, 25).boxed().toList();
     List<BoundedCalls.Query<Integer>> calls = new ArrayList<>();
     for (int number : numbers) {
-      calls.add(
-          () -> {
-            Threads.sleep(100);
-            return number;
-          });
+      calls.add(() -> {
+        Threads.sleep(100);
+        return number;
+      });
     }
     assertThat(new TimedCalls(Duration.ofSeconds(2)).getAll("it", calls)).isEqualTo(numbers);
   }
@@ -106,19 +105,18 @@ class TimedCallsTest {
       for (int i = 0; i < TimedCalls.MAX_CALLS; i++) {
         callers.add(
             Thread.ofVirtual()
-                .start(
-                    () -> {
-                      try {
-                        files.get(
-                            "it",
-                            () -> {
-                              begun.countDown();
-                              return awaited(hangs);
-                            });
-                      } catch (LeaseFailure e) {
-                        // It took too long, as it is meant to.
-                      }
-                    }));
+                .start(() -> {
+                  try {
+                    files.get(
+                        "it",
+                        () -> {
+                          begun.countDown();
+                          return awaited(hangs);
+                        });
+                  } catch (LeaseFailure e) {
+                    // It took too long, as it is meant to.
+                  }
+                }));
       }
       assertThat(begun.await(2, TimeUnit.MINUTES)).isTrue();
       assertThatThrownBy(() -> files.get("disk /b", () -> true))
@@ -139,14 +137,13 @@ class TimedCallsTest {
 
   @Test
   void whatACallSaysIsSaid() {
-    assertThatThrownBy(
-            () ->
-                new TimedCalls(LONG)
-                    .get(
-                        "it",
-                        () -> {
-                          throw LeaseFailure.unavailable("it is no disk");
-                        }))
+    assertThatThrownBy(() ->
+            new TimedCalls(LONG)
+                .get(
+                    "it",
+                    () -> {
+                      throw LeaseFailure.unavailable("it is no disk");
+                    }))
         .isInstanceOf(LeaseFailure.class)
         .hasMessage("it is no disk");
   }

@@ -135,11 +135,10 @@ class SpareFilesTest {
     for (int writer = 0; writer < 64; writer++) {
       String name = "record-" + writer;
       byte[] content = bytes(4096, writer);
-      writers.add(
-          () -> {
-            records.replace(name, content);
-            return content;
-          });
+      writers.add(() -> {
+        records.replace(name, content);
+        return content;
+      });
     }
     try (ExecutorService threads = Executors.newFixedThreadPool(8)) {
       List<Future<byte[]>> written = threads.invokeAll(writers);

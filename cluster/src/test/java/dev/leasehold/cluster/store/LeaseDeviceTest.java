@@ -355,12 +355,11 @@ class LeaseDeviceTest {
     for (Host host : hosts) {
       Records records = host.guestRecords();
       writers.add(
-          inBackground(
-              () -> {
-                for (int i = 0; i < 8; i++) {
-                  records.replace("r" + host.id + i % 4, bytes(3000 * i + host.id));
-                }
-              }));
+          inBackground(() -> {
+            for (int i = 0; i < 8; i++) {
+              records.replace("r" + host.id + i % 4, bytes(3000 * i + host.id));
+            }
+          }));
     }
     assertThat(writers).extracting(CompletableFuture::join).containsOnly(GRANTED);
     Records reader = store(storage).guestRecords(Claim.Source.NONE);
@@ -881,12 +880,11 @@ class LeaseDeviceTest {
               DiskLocation.of(device() + "/" + lease(disk)));
       LeaseRequest request =
           LeaseRequest.of(where, mode).creating(CreatePolicy.DEFAULT).forDisk(disk);
-      return inBackground(
-          () -> {
-            LeaseSession session = manager.session(HolderLabel.command("guest"));
-            sessions.add(session);
-            session.acquire(List.of(request), AcquireOptions.DEFAULT.withoutWaiting());
-          });
+      return inBackground(() -> {
+        LeaseSession session = manager.session(HolderLabel.command("guest"));
+        sessions.add(session);
+        session.acquire(List.of(request), AcquireOptions.DEFAULT.withoutWaiting());
+      });
     }
 
     String take(String disk) {

@@ -85,10 +85,8 @@ public final class LockspaceImage {
             .filter(slot -> slot.fault().isEmpty())
             .map(slot -> slot.record().resourceName());
     return LockspaceIdentity.decode(area, geometry.identityOffset())
-            .map(
-                identity ->
-                    identity.describe(HostNames.ofCluster(hosts), now, ZoneId.systemDefault())
-                        + ", ")
+            .map(identity ->
+                identity.describe(HostNames.ofCluster(hosts), now, ZoneId.systemDefault()) + ", ")
             .orElse("")
         + "%d-byte sectors, host ids 1 to %d".formatted(geometry.sectorSize(), geometry.maxHosts());
   }

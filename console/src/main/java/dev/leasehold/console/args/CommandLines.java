@@ -76,11 +76,10 @@ public final class CommandLines {
         .filter(arg -> arg.startsWith("-"))
         .findFirst()
         .map(arg -> arg.split("=", 2)[0])
-        .map(
-            typed ->
-                line.getCommandName()
-                    + " has no option "
-                    + typed
-                    + Nearest.of(typed, known).map(it -> "; did you mean " + it + "?").orElse(""));
+        .map(typed ->
+            line.getCommandName()
+                + " has no option "
+                + typed
+                + Nearest.of(typed, known).map(it -> "; did you mean " + it + "?").orElse(""));
   }
 }

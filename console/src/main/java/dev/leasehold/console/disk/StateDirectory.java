@@ -32,11 +32,10 @@ public final class StateDirectory {
    */
   static Path ofUser(Map<String, String> environment) {
     return absolute(environment, "XDG_STATE_HOME")
-        .orElseGet(
-            () ->
-                absolute(environment, "HOME")
-                    .orElseGet(() -> Path.of("/").resolve(System.getProperty("user.home")))
-                    .resolve(".local/state"))
+        .orElseGet(() ->
+            absolute(environment, "HOME")
+                .orElseGet(() -> Path.of("/").resolve(System.getProperty("user.home")))
+                .resolve(".local/state"))
         .resolve("leasehold");
   }
 

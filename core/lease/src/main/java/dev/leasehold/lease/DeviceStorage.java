@@ -138,9 +138,8 @@ public final class DeviceStorage implements Storage {
     Optional<LeaseDevice> device = Optional.empty();
     try {
       device = LeaseDevice.on(store, timeout);
-      return device.orElseThrow(
-          () ->
-              store.blockDevice() ? new StorageException(ENOENT, path, unformatted(path)) : asFile);
+      return device.orElseThrow(() ->
+          store.blockDevice() ? new StorageException(ENOENT, path, unformatted(path)) : asFile);
     } catch (LeaseException e) {
       throw fault(path, e);
     } finally {

@@ -116,13 +116,12 @@ public record LeaseOwners(
                 new Owner(leader.ownerId(), leader.ownerGeneration(), leader.timestamp()));
     List<Owner> sharers = new ArrayList<>();
     Map<Long, Long> newest = new HashMap<>();
-    area.forEachUsed(
-        (hostId, sector) -> {
-          newest.put(hostId, sector.dblock().lver());
-          if (sector.mode().isShared()) {
-            sharers.add(new Owner(hostId, sector.mode().generation(), 0));
-          }
-        });
+    area.forEachUsed((hostId, sector) -> {
+      newest.put(hostId, sector.dblock().lver());
+      if (sector.mode().isShared()) {
+        sharers.add(new Owner(hostId, sector.mode().generation(), 0));
+      }
+    });
     boolean ownerShares =
         exclusive.isPresent() && sharers.removeIf(it -> it.hostId() == leader.ownerId());
     return new LeaseOwners(
@@ -146,12 +145,11 @@ public record LeaseOwners(
         .max(
             Comparator.comparing(Dblock::lver, Long::compareUnsigned)
                 .thenComparing(Dblock::bal, Long::compareUnsigned))
-        .map(
-            dblock ->
-                new Proposal(
-                    new Owner(dblock.inp(), dblock.inp2(), dblock.inp3()),
-                    dblock.lver(),
-                    area.dblock(dblock.inp()).provesGivenUp(dblock.lver())));
+        .map(dblock ->
+            new Proposal(
+                new Owner(dblock.inp(), dblock.inp2(), dblock.inp3()),
+                dblock.lver(),
+                area.dblock(dblock.inp()).provesGivenUp(dblock.lver())));
   }
 
   /**

@@ -275,12 +275,11 @@ class AcquireErrorsTest {
       fresh
           .host
           .store()
-          .before(
-              op -> {
-                if (fresh.host.store().trace().size() == stopAt - 1) {
-                  fresh.host.invalidate();
-                }
-              });
+          .before(op -> {
+            if (fresh.host.store().trace().size() == stopAt - 1) {
+              fresh.host.invalidate();
+            }
+          });
       AcquireException e =
           catchThrowableOfType(AcquireException.class, () -> fresh.acquire(HoldMode.EXCLUSIVE));
       assertThat(e.code()).isEqualTo(ErrorCode.ENOSPC);

@@ -114,16 +114,14 @@ class BallotTest {
     bench
         .host
         .pause()
-        .during(
-            () ->
-                bench.leader(
-                    l ->
-                        l.lver(1)
-                            .ownerId(1)
-                            .ownerGeneration(3)
-                            .timestamp(5000)
-                            .writeId(2)
-                            .writeGeneration(1)));
+        .during(() ->
+            bench.leader(l ->
+                l.lver(1)
+                    .ownerId(1)
+                    .ownerGeneration(3)
+                    .timestamp(5000)
+                    .writeId(2)
+                    .writeGeneration(1)));
     PaxosLease lease = bench.host.lease();
     PaxosHold hold = bench.acquire(lease, bench.host, EXCLUSIVE);
     assertThat(hold.leader()).isEqualTo(bench.leader());
@@ -313,12 +311,11 @@ class BallotTest {
     bench
         .host
         .store()
-        .before(
-            op -> {
-              if (!op.write() && bench.host.store().trace().size() > 1) {
-                bench.sector(1, Dblock.EMPTY, ModeBlock.NONE);
-              }
-            });
+        .before(op -> {
+          if (!op.write() && bench.host.store().trace().size() > 1) {
+            bench.sector(1, Dblock.EMPTY, ModeBlock.NONE);
+          }
+        });
     AcquireException e = refused();
     assertThat(e.code()).isEqualTo(ErrorCode.DBLOCK_READ);
     assertThat(e).hasMessageContaining("our host id 1");

@@ -110,12 +110,11 @@ class CompareAndWriteTest {
     Host one = host(1, disk);
     Host two = host(2, disk);
     one.store()
-        .before(
-            op -> {
-              if (op.write() && leader(disk).isFree()) {
-                takeOn(two);
-              }
-            });
+        .before(op -> {
+          if (op.write() && leader(disk).isFree()) {
+            takeOn(two);
+          }
+        });
     AcquireException refused = refused(one, HoldMode.EXCLUSIVE);
     assertThat(refused.code()).isEqualTo(ErrorCode.ACQUIRE_IDLIVE);
     assertThat(leader(disk).ownerId()).isEqualTo(2);
@@ -137,17 +136,16 @@ class CompareAndWriteTest {
     Host two = host(2, disk);
     boolean[] done = {false};
     one.store()
-        .before(
-            op -> {
-              if (op.write() && !done[0]) {
-                done[0] = true;
-                try {
-                  acquire(two.lease(), two, HoldMode.SHARED);
-                } catch (AcquireException e) {
-                  throw new AssertionError(e);
-                }
-              }
-            });
+        .before(op -> {
+          if (op.write() && !done[0]) {
+            done[0] = true;
+            try {
+              acquire(two.lease(), two, HoldMode.SHARED);
+            } catch (AcquireException e) {
+              throw new AssertionError(e);
+            }
+          }
+        });
     AcquireException refused = refused(one, HoldMode.EXCLUSIVE);
     assertThat(refused.code()).isEqualTo(ErrorCode.EAGAIN);
     assertThat(leader(disk).isFree()).isTrue();
@@ -158,11 +156,8 @@ class CompareAndWriteTest {
     MemDisk disk = Golden.disk(RECORDED + "init.hex");
     Host one = host(1, disk);
     one.store()
-        .fates(
-            op ->
-                op.write()
-                    ? new TransferOutcome.Slow(Duration.ofSeconds(25))
-                    : TransferOutcome.DONE);
+        .fates(op ->
+            op.write() ? new TransferOutcome.Slow(Duration.ofSeconds(25)) : TransferOutcome.DONE);
     AcquireException refused = refused(one, HoldMode.EXCLUSIVE);
     assertThat(refused.code()).isEqualTo(ErrorCode.AIO_TIMEOUT);
     world.sleep(Duration.ofSeconds(30));
@@ -180,11 +175,10 @@ class CompareAndWriteTest {
     Host one = host(1, disk);
     Host two = host(2, disk);
     one.store()
-        .fates(
-            op ->
-                op.write() && op.offset() > 0
-                    ? new TransferOutcome.Slow(Duration.ofSeconds(15))
-                    : TransferOutcome.DONE);
+        .fates(op ->
+            op.write() && op.offset() > 0
+                ? new TransferOutcome.Slow(Duration.ofSeconds(15))
+                : TransferOutcome.DONE);
     AcquireException refused = refused(one, HoldMode.SHARED);
     assertThat(refused.code()).isEqualTo(ErrorCode.AIO_TIMEOUT);
     world.sleep(Duration.ofSeconds(30));
@@ -244,12 +238,11 @@ class CompareAndWriteTest {
   void ofTwoThatJoinOnlyOneHasTheHostId() {
     Lockspace space = lockspace();
     Lockspace.Joiner joiner = space.joiner("host-a");
-    joiner.store.before(
-        op -> {
-          if (op.write()) {
-            space.taken("host-b", 1, 2000, 10);
-          }
-        });
+    joiner.store.before(op -> {
+      if (op.write()) {
+        space.taken("host-b", 1, 2000, 10);
+      }
+    });
     LeaseException refused =
         catchThrowableOfType(
             LeaseException.class,

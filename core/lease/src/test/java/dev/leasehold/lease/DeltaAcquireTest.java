@@ -206,18 +206,16 @@ class DeltaAcquireTest {
   @Test
   void doesNotWriteLongAfterItRead() {
     boolean[] once = {true};
-    joiner.store.before(
-        op -> {
-          // Another join has found the id free as well, and reads back 20 s after its write.
-        });
-    joiner.store.fates(
-        op -> {
-          if (!op.write() && once[0]) {
-            once[0] = false;
-            return new TransferOutcome.Slow(Duration.ofSeconds(10));
-          }
-          return TransferOutcome.DONE;
-        });
+    joiner.store.before(op -> {
+      // Another join has found the id free as well, and reads back 20 s after its write.
+    });
+    joiner.store.fates(op -> {
+      if (!op.write() && once[0]) {
+        once[0] = false;
+        return new TransferOutcome.Slow(Duration.ofSeconds(10));
+      }
+      return TransferOutcome.DONE;
+    });
     assertThat(refusal(ReacquirePolicy.WAIT)).isEqualTo(ErrorCode.AIO_TIMEOUT);
     assertThat(joiner.store.trace()).noneMatch(Op::write);
   }
@@ -225,13 +223,12 @@ class DeltaAcquireTest {
   @Test
   void doesNotReportALeaseThatRanOutWhileItWasPaused() {
     boolean[] once = {true};
-    joiner.pause.during(
-        () -> {
-          if (once[0]) {
-            once[0] = false;
-            joiner.clock.suspend(Duration.ofSeconds(80));
-          }
-        });
+    joiner.pause.during(() -> {
+      if (once[0]) {
+        once[0] = false;
+        joiner.clock.suspend(Duration.ofSeconds(80));
+      }
+    });
     assertThat(refusal(ReacquirePolicy.WAIT)).isEqualTo(ErrorCode.AIO_TIMEOUT);
   }
 

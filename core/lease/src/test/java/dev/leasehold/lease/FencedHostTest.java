@@ -57,12 +57,11 @@ class FencedHostTest {
   /** Does something once, as soon as a step was made that often. */
   private void after(int made, Runnable action) {
     int[] left = {1};
-    pause.during(
-        () -> {
-          if (steps.size() == made && left[0]-- == 1) {
-            action.run();
-          }
-        });
+    pause.during(() -> {
+      if (steps.size() == made && left[0]-- == 1) {
+        action.run();
+      }
+    });
   }
 
   private void assertLives(Duration watched) {

@@ -73,13 +73,12 @@ class HandoverShareTest {
     bench
         .host
         .store()
-        .before(
-            op -> {
-              if (op.write()) {
-                bench.host.store().before(_ -> {});
-                assertThatCode(action).doesNotThrowAnyException();
-              }
-            });
+        .before(op -> {
+          if (op.write()) {
+            bench.host.store().before(_ -> {});
+            assertThatCode(action).doesNotThrowAnyException();
+          }
+        });
   }
 
   private void assertRefusedWithoutAMark() {
@@ -146,23 +145,21 @@ class HandoverShareTest {
   void givesWayToAWinnerWhoseLeaderRecordALateWriteHasSetBack() throws Exception {
     handOver();
     LeaderRecord handedOver = bench.leader();
-    beforeTheMark(
-        () -> {
-          atSource.release(ReleaseTerms.PLAIN).attempt();
-          bench.acquire(rival, EXCLUSIVE);
-          bench.leader(handedOver);
-        });
+    beforeTheMark(() -> {
+      atSource.release(ReleaseTerms.PLAIN).attempt();
+      bench.acquire(rival, EXCLUSIVE);
+      bench.leader(handedOver);
+    });
     assertRefusedWithoutAMark();
   }
 
   @Test
   void givesWayToAWinnerWhoseDblockWasErased() throws Exception {
     handOver();
-    beforeTheMark(
-        () -> {
-          convertBack();
-          bench.sector(2, Dblock.EMPTY, ModeBlock.NONE);
-        });
+    beforeTheMark(() -> {
+      convertBack();
+      bench.sector(2, Dblock.EMPTY, ModeBlock.NONE);
+    });
     assertRefusedWithoutAMark();
   }
 

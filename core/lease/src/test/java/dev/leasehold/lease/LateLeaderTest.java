@@ -122,13 +122,12 @@ class LateLeaderTest {
     loser.pause().during(() -> bench.leader(theirs[0]));
     winner
         .store()
-        .before(
-            op -> {
-              if (isLeader(op)) {
-                theirs[0] = LeaderRecord.decode(MemorySegment.ofArray(op.content()), 0);
-                lost.add(refused(bench, loser, EXCLUSIVE));
-              }
-            });
+        .before(op -> {
+          if (isLeader(op)) {
+            theirs[0] = LeaderRecord.decode(MemorySegment.ofArray(op.content()), 0);
+            lost.add(refused(bench, loser, EXCLUSIVE));
+          }
+        });
     assertThat(bench.acquire(winner, EXCLUSIVE).lver()).isEqualTo(1);
     assertThat(lost)
         .singleElement()

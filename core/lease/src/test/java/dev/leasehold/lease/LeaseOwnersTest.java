@@ -107,19 +107,18 @@ class LeaseOwnersTest {
     disk.put(5000, new byte[] {1, 2, 3});
     MemStore store = new MemStore(disk, world);
     boolean[] committed = new boolean[1];
-    store.before(
-        op -> {
-          if (op.length() == 512) {
-            // The first write alone is no lockspace yet.
-            committed[0] = true;
-            assertThat(
-                    catchThrowableOfType(
-                            LeaseException.class,
-                            () -> DeltaRecords.probe(new MemStore(disk, world), 0, 1, TIMEOUT))
-                        .code())
-                .isEqualTo(ErrorCode.LEADER_MAGIC);
-          }
-        });
+    store.before(op -> {
+      if (op.length() == 512) {
+        // The first write alone is no lockspace yet.
+        committed[0] = true;
+        assertThat(
+                catchThrowableOfType(
+                        LeaseException.class,
+                        () -> DeltaRecords.probe(new MemStore(disk, world), 0, 1, TIMEOUT))
+                    .code())
+            .isEqualTo(ErrorCode.LEADER_MAGIC);
+      }
+    });
     LeaseArea area = new LeaseArea(store, 0, Geometry.SECTOR_512);
     AreaFormat.lockspace(
         area, LeaderRecord.freshDelta(Host.SPACE, area.geometry(), 10), Duration.ofSeconds(60));

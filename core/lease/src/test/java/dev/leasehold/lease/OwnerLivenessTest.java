@@ -175,13 +175,12 @@ class OwnerLivenessTest {
     bench.hosts.scan(2, 140);
     // The record could have changed after it was sampled and before the answer came.
     boolean[] slow = {true};
-    bench.hosts.beforeRead(
-        () -> {
-          if (slow[0]) {
-            slow[0] = false;
-            bench.world.sleep(Duration.ofSeconds(9));
-          }
-        });
+    bench.hosts.beforeRead(() -> {
+      if (slow[0]) {
+        slow[0] = false;
+        bench.world.sleep(Duration.ofSeconds(9));
+      }
+    });
     bench.acquire(bench.host, TERMS);
     // The first look began at 140 s exactly; the next one decides.
     assertThat(bench.hosts.reads()).isEqualTo(2);
@@ -208,12 +207,11 @@ class OwnerLivenessTest {
     bench
         .host
         .pause()
-        .during(
-            () -> {
-              if (waited() == 20) {
-                bench.hosts.record(2, 5, 1099, 10);
-              }
-            });
+        .during(() -> {
+          if (waited() == 20) {
+            bench.hosts.record(2, 5, 1099, 10);
+          }
+        });
     assertThat(refusal(TERMS)).isEqualTo(ErrorCode.ACQUIRE_IDLIVE);
     assertThat(waited()).isEqualTo(21);
   }
@@ -271,12 +269,11 @@ class OwnerLivenessTest {
     bench
         .host
         .pause()
-        .during(
-            () -> {
-              if (waited() == 5) {
-                bench.leader(l -> l.timestamp(0));
-              }
-            });
+        .during(() -> {
+          if (waited() == 5) {
+            bench.leader(l -> l.timestamp(0));
+          }
+        });
     assertThat(takenFrom(bench.host.lease())).isEmpty();
     bench.owned(1, 3, 9);
     assertThat(takenFrom(bench.host.lease())).isEmpty();
@@ -330,12 +327,11 @@ class OwnerLivenessTest {
     bench
         .host
         .pause()
-        .during(
-            () -> {
-              if (waited() == 5) {
-                bench.leader(l -> l.timestamp(0));
-              }
-            });
+        .during(() -> {
+          if (waited() == 5) {
+            bench.leader(l -> l.timestamp(0));
+          }
+        });
     assertThat(bench.acquire(bench.host, TERMS).lver()).isEqualTo(8);
     assertThat(waited()).isEqualTo(6);
   }
@@ -346,12 +342,11 @@ class OwnerLivenessTest {
     bench
         .host
         .pause()
-        .during(
-            () -> {
-              if (waited() == 3) {
-                bench.host.pause().cancel();
-              }
-            });
+        .during(() -> {
+          if (waited() == 3) {
+            bench.host.pause().cancel();
+          }
+        });
     assertThat(refusal(TERMS)).isEqualTo(ErrorCode.EPERM);
     assertThat(bench.writes()).isEmpty();
   }

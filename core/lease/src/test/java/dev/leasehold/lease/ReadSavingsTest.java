@@ -114,14 +114,13 @@ class ReadSavingsTest {
     bench
         .host
         .store()
-        .before(
-            op -> {
-              if (!op.write() && op.length() == 8 * 512) {
-                bench.world.sleep(Duration.ofSeconds(2));
-                // Whoever joined meanwhile has begun a ballot, and is further than we are.
-                bench.sector(900, Dblock.phase1(900_900, 1), ModeBlock.NONE);
-              }
-            });
+        .before(op -> {
+          if (!op.write() && op.length() == 8 * 512) {
+            bench.world.sleep(Duration.ofSeconds(2));
+            // Whoever joined meanwhile has begun a ballot, and is further than we are.
+            bench.sector(900, Dblock.phase1(900_900, 1), ModeBlock.NONE);
+          }
+        });
     PaxosHold hold = bench.acquire(bench.host, EXCLUSIVE.with(Term.CENSUS));
     assertThat(reads(bench.host)).startsWith(32768, ALL, 8 * 512, ALL);
     assertThat(hold.dblock().mbal()).isGreaterThan(900_900);

@@ -287,12 +287,11 @@ class RenewalTest {
   void doesNotUseALateReadThatIsOlderThanItsLease() {
     TransferOutcome.Late late = new TransferOutcome.Late();
     boolean[] first = {true};
-    joiner.store.fates(
-        op -> {
-          boolean hangs = !op.write() && first[0];
-          first[0] = false;
-          return hangs ? new TransferOutcome.OnCommand(late) : TransferOutcome.DONE;
-        });
+    joiner.store.fates(op -> {
+      boolean hangs = !op.write() && first[0];
+      first[0] = false;
+      return hangs ? new TransferOutcome.OnCommand(late) : TransferOutcome.DONE;
+    });
     failed(renew(), ErrorCode.AIO_TIMEOUT);
     late.land();
     joiner.clock.suspend(Duration.ofHours(1));

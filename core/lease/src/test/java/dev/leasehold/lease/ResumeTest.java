@@ -64,12 +64,11 @@ class ResumeTest {
     bench
         .host
         .store()
-        .before(
-            _ -> {
-              if (++count[0] == transfer) {
-                throw new Killed();
-              }
-            });
+        .before(_ -> {
+          if (++count[0] == transfer) {
+            throw new Killed();
+          }
+        });
     try {
       work.run(lease, bench.host);
       return false;
@@ -192,16 +191,15 @@ class ResumeTest {
     bench.owned(2, 1, next);
     long begun = bench.world.now();
     FakePause pause = new FakePause(bench.world);
-    pause.during(
-        () -> {
-          long seconds = Duration.ofNanos(bench.world.now() - begun).toSeconds();
-          if (seconds >= 300) {
-            bench.hosts.record(2, unresponsive.toBuilder().timestamp(1000 + seconds).build());
-          }
-          if (seconds >= 320 && givesUp) {
-            bench.leader(l -> l.timestamp(0));
-          }
-        });
+    pause.during(() -> {
+      long seconds = Duration.ofNanos(bench.world.now() - begun).toSeconds();
+      if (seconds >= 300) {
+        bench.hosts.record(2, unresponsive.toBuilder().timestamp(1000 + seconds).build());
+      }
+      if (seconds >= 320 && givesUp) {
+        bench.leader(l -> l.timestamp(0));
+      }
+    });
     PaxosHold found = successor(bench).lease().resume(HoldMode.SHARED, pause).orElseThrow();
     assertThat(found.leader().isFree()).isEqualTo(givesUp);
     assertThat(Duration.ofNanos(bench.world.now() - begun).toSeconds()).isBetween(320L, 370L);

@@ -138,13 +138,12 @@ class RetractTest {
     bench
         .host
         .store()
-        .before(
-            op -> {
-              if (op.write() && once[0]) {
-                once[0] = false;
-                takes(two);
-              }
-            });
+        .before(op -> {
+          if (op.write() && once[0]) {
+            once[0] = false;
+            takes(two);
+          }
+        });
     AcquireException e =
         catchThrowableOfType(AcquireException.class, () -> bench.acquire(HoldMode.EXCLUSIVE));
     assertThat(bench.leader().ownerId()).isEqualTo(2);

@@ -124,17 +124,16 @@ class SharedLeaseTest {
     bench
         .host
         .store()
-        .before(
-            op -> {
-              // The first read would have refused it.
-              if (op.write()) {
-                Dblock d = before.dblock();
-                bench.sector(
-                    2,
-                    new Dblock(d.mbal(), d.bal(), 9, d.inp2(), d.inp3(), d.lver(), 1, 1),
-                    before.mode());
-              }
-            });
+        .before(op -> {
+          // The first read would have refused it.
+          if (op.write()) {
+            Dblock d = before.dblock();
+            bench.sector(
+                2,
+                new Dblock(d.mbal(), d.bal(), 9, d.inp2(), d.inp3(), d.lver(), 1, 1),
+                before.mode());
+          }
+        });
     assertThat(refused(bench.host, EXCLUSIVE).code()).isEqualTo(ErrorCode.EAGAIN);
   }
 
@@ -146,13 +145,12 @@ class SharedLeaseTest {
     bench
         .host
         .store()
-        .before(
-            op -> {
-              // Host 3 releases when its sector is about to be looked at.
-              if (op.length() == 512 && op.offset() == 4 * 512) {
-                bench.sector(3, bench.sector(3).dblock(), ModeBlock.NONE);
-              }
-            });
+        .before(op -> {
+          // Host 3 releases when its sector is about to be looked at.
+          if (op.length() == 512 && op.offset() == 4 * 512) {
+            bench.sector(3, bench.sector(3).dblock(), ModeBlock.NONE);
+          }
+        });
     bench.acquire(HoldMode.EXCLUSIVE);
     assertThat(bench.sector(3).dblock().mbal()).isEqualTo(3);
   }
@@ -178,12 +176,11 @@ class SharedLeaseTest {
     bench
         .host
         .pause()
-        .during(
-            () -> {
-              if (bench.host.pause().waits().size() == 3) {
-                bench.leader(l -> l.flags(0x10).timestamp(0));
-              }
-            });
+        .during(() -> {
+          if (bench.host.pause().waits().size() == 3) {
+            bench.leader(l -> l.flags(0x10).timestamp(0));
+          }
+        });
     assertThat(bench.acquire(HoldMode.SHARED).lver()).isEqualTo(8);
     assertThat(bench.host.pause().waits()).hasSize(4);
   }
@@ -287,11 +284,10 @@ class SharedLeaseTest {
     bench
         .host
         .store()
-        .fates(
-            op ->
-                op.write() && op.offset() == 0
-                    ? new TransferOutcome.OnCommand(late)
-                    : TransferOutcome.DONE);
+        .fates(op ->
+            op.write() && op.offset() == 0
+                ? new TransferOutcome.OnCommand(late)
+                : TransferOutcome.DONE);
     AcquireException e = catchThrowableOfType(AcquireException.class, () -> toExclusive(lease));
     PendingRelease retract = e.retract().orElseThrow();
     late.land();
@@ -314,13 +310,12 @@ class SharedLeaseTest {
     bench
         .host
         .store()
-        .before(
-            op -> {
-              // Just before the leader is freed again another host writes it once more for us.
-              if (!op.write() && op.length() == 512 && op.offset() == 3 * 512) {
-                bench.leader(l -> l.writeId(4));
-              }
-            });
+        .before(op -> {
+          // Just before the leader is freed again another host writes it once more for us.
+          if (!op.write() && op.length() == 512 && op.offset() == 3 * 512) {
+            bench.leader(l -> l.writeId(4));
+          }
+        });
     assertThat(conversionFault(lease)).isEqualTo(ErrorCode.EAGAIN);
     assertThat(bench.leader().isFree()).isFalse();
     assertThat(bench.sector(1).mode().isShared()).isTrue();
@@ -338,11 +333,10 @@ class SharedLeaseTest {
     bench
         .host
         .store()
-        .fates(
-            op ->
-                op.write() && ++count[0] <= 2
-                    ? new TransferOutcome.Slow(Duration.ofSeconds(11))
-                    : TransferOutcome.DONE);
+        .fates(op ->
+            op.write() && ++count[0] <= 2
+                ? new TransferOutcome.Slow(Duration.ofSeconds(11))
+                : TransferOutcome.DONE);
     PaxosHold hold = lease.convertToShared(Optional.empty(), bench.host.pause());
     assertThat(hold.mode()).isEqualTo(HoldMode.SHARED);
     assertThat(bench.host.pause().waits())

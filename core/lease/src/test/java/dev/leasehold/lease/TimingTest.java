@@ -148,11 +148,10 @@ class TimingTest {
     store.trace().clear();
     long landed = world.now() + Duration.ofSeconds(3).toNanos();
     LeaseException e =
-        write(
-            () -> {
-              assertThat(world.now()).isGreaterThanOrEqualTo(landed);
-              throw new LeaseException(ErrorCode.ENOSPC, "run out");
-            });
+        write(() -> {
+          assertThat(world.now()).isGreaterThanOrEqualTo(landed);
+          throw new LeaseException(ErrorCode.ENOSPC, "run out");
+        });
     assertThat(e.code()).isEqualTo(ErrorCode.ENOSPC);
     assertThat(store.trace()).isEmpty();
   }

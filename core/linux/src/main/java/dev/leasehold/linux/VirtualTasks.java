@@ -93,16 +93,15 @@ public record VirtualTasks(
   private Task start(String name, Runnable body, Executor thread) {
     Counter end = new Counter();
     Runnable work = prepared.apply(body);
-    thread.execute(
-        () -> {
-          try {
-            work.run();
-          } catch (Throwable t) {
-            report(name, t);
-          } finally {
-            end.raise();
-          }
-        });
+    thread.execute(() -> {
+      try {
+        work.run();
+      } catch (Throwable t) {
+        report(name, t);
+      } finally {
+        end.raise();
+      }
+    });
     return end;
   }
 

@@ -26,9 +26,8 @@ class AlarmsTest {
     List<Boolean> held = Collections.synchronizedList(new ArrayList<>());
     Thread late =
         Thread.ofPlatform()
-            .start(
-                () ->
-                    held.add(Alarms.park(this, () -> Duration.ofHours(1).toNanos(), enough::get)));
+            .start(() ->
+                held.add(Alarms.park(this, () -> Duration.ofHours(1).toNanos(), enough::get)));
     while (late.getState() != Thread.State.WAITING) {
       Thread.onSpinWait();
     }

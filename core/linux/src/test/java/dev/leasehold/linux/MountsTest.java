@@ -27,11 +27,10 @@ class MountsTest {
     try {
       for (int i = 0; i < moreThanCarriers; i++) {
         FutureTask<List<String>> reading =
-            new FutureTask<>(
-                () -> {
-                  begun.countDown();
-                  return Mounts.lines(table);
-                });
+            new FutureTask<>(() -> {
+              begun.countDown();
+              return Mounts.lines(table);
+            });
         readers.add(Thread.startVirtualThread(reading));
       }
       assertThat(begun.await(30, TimeUnit.SECONDS)).isTrue();

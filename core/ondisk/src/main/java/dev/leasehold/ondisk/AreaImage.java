@@ -17,10 +17,8 @@ public record AreaImage(Geometry geometry, SortedMap<Long, byte[]> pieces) {
   /** Writes the whole area at {@code offset}, with zeros between the pieces. */
   public void writeTo(MemorySegment segment, long offset) {
     Bytes.zero(segment, offset, geometry.alignSize());
-    pieces.forEach(
-        (at, piece) ->
-            MemorySegment.copy(
-                MemorySegment.ofArray(piece), 0, segment, offset + at, piece.length));
+    pieces.forEach((at, piece) ->
+        MemorySegment.copy(MemorySegment.ofArray(piece), 0, segment, offset + at, piece.length));
   }
 
   /** Adds one sector to this image, and returns the image. */

@@ -73,12 +73,11 @@ public record Geometry(int sectorSize, int alignSize) {
     }
     int align = alignOf(flags, sectorSize);
     return of(sectorSize, align)
-        .orElseThrow(
-            () ->
-                ErrorCode.ADDLS_SIZES.fault(
-                    ("the leader record gives sectors of %s bytes with an align size of %s bytes,"
-                            + " and no such lease area exists")
-                        .formatted(sectorSize, align)));
+        .orElseThrow(() ->
+            ErrorCode.ADDLS_SIZES.fault(
+                ("the leader record gives sectors of %s bytes with an align size of %s bytes,"
+                        + " and no such lease area exists")
+                    .formatted(sectorSize, align)));
   }
 
   private static int alignOf(int flags, int sectorSize) {

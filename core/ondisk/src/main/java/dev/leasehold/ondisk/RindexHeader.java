@@ -141,11 +141,10 @@ public record RindexHeader(
   public Geometry geometry() throws LeaseException {
     int align = Integer.lowestOneBit(flags & KNOWN_FLAGS) * MIB;
     return Geometry.of(sectorSize, align)
-        .orElseThrow(
-            () ->
-                ErrorCode.EINVAL.fault(
-                    ("the resource index has flags %s and a sector size of %s, and no such area"
-                            + " exists")
-                        .formatted(Bytes.hex(flags), Integer.toUnsignedString(sectorSize))));
+        .orElseThrow(() ->
+            ErrorCode.EINVAL.fault(
+                ("the resource index has flags %s and a sector size of %s, and no such area"
+                        + " exists")
+                    .formatted(Bytes.hex(flags), Integer.toUnsignedString(sectorSize))));
   }
 }

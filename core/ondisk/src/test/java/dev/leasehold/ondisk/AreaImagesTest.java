@@ -35,9 +35,8 @@ class AreaImagesTest {
     MemorySegment pieced = MemorySegment.ofArray(new byte[length]);
     image
         .pieces()
-        .forEach(
-            (at, piece) ->
-                MemorySegment.copy(MemorySegment.ofArray(piece), 0, pieced, at, piece.length));
+        .forEach((at, piece) ->
+            MemorySegment.copy(MemorySegment.ofArray(piece), 0, pieced, at, piece.length));
     assertThat(pieced.mismatch(expected)).as("pieces of " + file.name()).isEqualTo(-1);
   }
 

@@ -161,11 +161,10 @@ class DeltaChecksTest {
             text -> assertThat(text).contains("0x00000102", "newer sanlock", "not be touched"));
     // What an administrator of hosts with sanlock 5 has to set.
     assertThat(Faults.detail(() -> RECORD.toBuilder().flags(0x18).build().verifyDelta(LS0)))
-        .hasValueSatisfying(
-            text ->
-                assertThat(text)
-                    .contains("create_old_delta_disk_version = 3.4")
-                    .contains("create_old_paxos_disk_version = 6.4"));
+        .hasValueSatisfying(text ->
+            assertThat(text)
+                .contains("create_old_delta_disk_version = 3.4")
+                .contains("create_old_paxos_disk_version = 6.4"));
     assertThat(RECORD.toBuilder().flags(0x112).build().unknownFlags()).isEqualTo(0x102);
   }
 }

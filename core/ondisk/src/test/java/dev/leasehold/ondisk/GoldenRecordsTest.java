@@ -28,10 +28,9 @@ class GoldenRecordsTest {
   @TestFactory
   Stream<DynamicTest> everySectorIsUnderstoodAndReproduced() {
     return all()
-        .map(
-            file ->
-                DynamicTest.dynamicTest(
-                    file.name(), () -> file.lines().forEach(line -> check(file, line))));
+        .map(file ->
+            DynamicTest.dynamicTest(
+                file.name(), () -> file.lines().forEach(line -> check(file, line))));
   }
 
   @Test

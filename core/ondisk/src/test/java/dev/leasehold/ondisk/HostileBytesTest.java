@@ -26,15 +26,14 @@ class HostileBytesTest {
     run(() -> leader.verifyDelta(LS0));
     run(() -> leader.verifyDelta(Name.EMPTY));
     run(() -> leader.verifyLockspaceSizes(random.nextLong(4_000)));
-    run(
-        () -> {
-          leader.verifyPaxos(Name.EMPTY, Name.EMPTY, 0);
-          // What passed can be computed with.
-          Geometry geometry = leader.geometry().orElseThrow();
-          if (geometry.alignSize() <= area.byteSize()) {
-            scan(new BallotArea(area, geometry, leader.numHosts()));
-          }
-        });
+    run(() -> {
+      leader.verifyPaxos(Name.EMPTY, Name.EMPTY, 0);
+      // What passed can be computed with.
+      Geometry geometry = leader.geometry().orElseThrow();
+      if (geometry.alignSize() <= area.byteSize()) {
+        scan(new BallotArea(area, geometry, leader.numHosts()));
+      }
+    });
     assertThat(leader.toString()).isNotEmpty();
     assertThat(leader.event()).isNotNull();
   }
@@ -108,16 +107,15 @@ class HostileBytesTest {
         area.set(ValueLayout.JAVA_BYTE, random.nextInt(8, 31), (byte) random.nextInt(256));
       }
       long claimed = RindexHeader.decode(area, 0).rxOffset();
-      run(
-          () -> {
-            if (RindexHeader.decode(area, 0).geometry().alignSize() > area.byteSize()) {
-              return;
-            }
-            ResourceIndex index = new ResourceIndex(area, LS0, claimed);
-            index.find(Name.of("three"));
-            index.lowestFree();
-            index.entryAt(random.nextLong() & -Geometry.SECTOR_512.alignSize());
-          });
+      run(() -> {
+        if (RindexHeader.decode(area, 0).geometry().alignSize() > area.byteSize()) {
+          return;
+        }
+        ResourceIndex index = new ResourceIndex(area, LS0, claimed);
+        index.find(Name.of("three"));
+        index.lowestFree();
+        index.entryAt(random.nextLong() & -Geometry.SECTOR_512.alignSize());
+      });
     }
     assertThat(codes).containsKeys(ErrorCode.RINDEX_VERSION, ErrorCode.EINVAL);
   }

@@ -120,9 +120,8 @@ public final class ConfiguredCommand implements AutoCloseable {
       String unit, String command, Map<String, String> variables, Children children)
       throws IOException {
     StringBuilder text = new StringBuilder();
-    variables.forEach(
-        (name, value) ->
-            text.append("export %s=%s\n".formatted(name, ShellWord.quoted(printable(value)))));
+    variables.forEach((name, value) ->
+        text.append("export %s=%s\n".formatted(name, ShellWord.quoted(printable(value)))));
     this.input = text + command;
     this.children = children;
     this.process =

@@ -165,10 +165,9 @@ public final class HostAlarms {
       // A virtual machine takes another host id after a power cut.
       unresponsive
           .entrySet()
-          .removeIf(
-              it ->
-                  it.getKey().lockspace().equals(slot.lockspace())
-                      && isDaemonOf(it.getValue().problem().get(Field.HOST), host));
+          .removeIf(it ->
+              it.getKey().lockspace().equals(slot.lockspace())
+                  && isDaemonOf(it.getValue().problem().get(Field.HOST), host));
     }
   }
 
@@ -290,13 +289,12 @@ public final class HostAlarms {
         || hosts.stream()
             .filter(it -> hostId.isEmpty() || hostId.equals(Long.toString(it.hostId())))
             .filter(it -> !isFenced(it) && DeltaHostName.in(it.ownerName()).standsFor(name))
-            .anyMatch(
-                it ->
-                    switch (it.state()) {
-                      case UNKNOWN, FAIL -> true;
-                      case LIVE -> !isRenewing(it);
-                      case DEAD -> isSilence;
-                      case FREE -> false;
-                    });
+            .anyMatch(it ->
+                switch (it.state()) {
+                  case UNKNOWN, FAIL -> true;
+                  case LIVE -> !isRenewing(it);
+                  case DEAD -> isSilence;
+                  case FREE -> false;
+                });
   }
 }

@@ -540,9 +540,8 @@ public final class Messenger {
       // A new daemon takes a dead host and its guests for alive, until it has watched that host.
       return Incidents.hostOf(id).stream().allMatch(host -> isAlive(host) || !isMember(host))
           && before.flatMap(it -> MessageText.guestOf(it, report)).stream()
-              .allMatch(
-                  it ->
-                      it.state() == GuestState.STOPPED || (it.hasProcess() && isAlive(it.host())));
+              .allMatch(it ->
+                  it.state() == GuestState.STOPPED || (it.hasProcess() && isAlive(it.host())));
     }
 
     /**
@@ -553,21 +552,19 @@ public final class Messenger {
       return !before.finders().isEmpty()
           && liveFinders.stream()
               .map(host -> last.get(Incidents.ofHost(host)))
-              .allMatch(
-                  it ->
-                      before.id().equals(Incidents.STORAGE)
-                          && it != null
-                          && (!it.isEnd() || it.at().isAfter(before.at())));
+              .allMatch(it ->
+                  before.id().equals(Incidents.STORAGE)
+                      && it != null
+                      && (!it.isEnd() || it.at().isAfter(before.at())));
     }
 
     private boolean isAlive(String host) {
       if (host.equals(ownName())) {
         return report.problems().stream()
-            .noneMatch(
-                it ->
-                    ProblemRules.isOfHostLease(it.kind())
-                        && it.kind() != ProblemKind.STORAGE_SLOW
-                        && it.get(Field.LOCKSPACE).isEmpty());
+            .noneMatch(it ->
+                ProblemRules.isOfHostLease(it.kind())
+                    && it.kind() != ProblemKind.STORAGE_SLOW
+                    && it.get(Field.LOCKSPACE).isEmpty());
       }
       return others().anyMatch(it -> it.name().equals(host) && it.liveness() == Liveness.ALIVE);
     }
@@ -609,10 +606,9 @@ public final class Messenger {
               .thenComparing(Comparator.naturalOrder());
       long ahead =
           live()
-              .filter(
-                  it ->
-                      it.alarms().canNotify()
-                          && (!canNotify() || order.compare(it.name(), ownName()) < 0))
+              .filter(it ->
+                  it.alarms().canNotify()
+                      && (!canNotify() || order.compare(it.name(), ownName()) < 0))
               .count();
       // A member that cannot read the other hosts' messages gives them time, if they can see the
       // same.

@@ -223,16 +223,15 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
     commands.keySet().removeAll(done);
     List<String> causes = new ArrayList<>();
     List<String> details = new ArrayList<>();
-    commands.forEach(
-        (channel, script) -> {
-          Optional<Fault> fault = run(script, variables(event, text));
-          if (fault.isEmpty()) {
-            done.add(channel);
-          } else {
-            causes.add(channel.text() + ": " + fault.get().cause());
-            details.add(channel.text() + ": " + fault.get().details());
-          }
-        });
+    commands.forEach((channel, script) -> {
+      Optional<Fault> fault = run(script, variables(event, text));
+      if (fault.isEmpty()) {
+        done.add(channel);
+      } else {
+        causes.add(channel.text() + ": " + fault.get().cause());
+        details.add(channel.text() + ": " + fault.get().details());
+      }
+    });
     if (causes.isEmpty()) {
       problem = Optional.empty();
       return Optional.empty();

@@ -131,21 +131,20 @@ final class CheckpointRepair {
     }
     List<Bitmap> broken = new ArrayList<>();
     Map<String, Map<String, String>> adopted = new TreeMap<>();
-    byDrive.forEach(
-        (drive, bitmaps) -> {
-          for (Bitmap bitmap : bitmaps) {
-            String name = bitmap.name();
-            if (kept.stream().anyMatch(it -> name.equals(it.bitmaps().get(drive)))) {
-              continue;
-            }
-            if (bitmap.isInconsistent()) {
-              broken.add(bitmap);
-            } else if (OF_VIRTNBDBACKUP.matcher(name).matches()
-                && kept.stream().noneMatch(it -> it.name().equals(name))) {
-              adopted.computeIfAbsent(name, _ -> new TreeMap<>()).put(drive, name);
-            }
-          }
-        });
+    byDrive.forEach((drive, bitmaps) -> {
+      for (Bitmap bitmap : bitmaps) {
+        String name = bitmap.name();
+        if (kept.stream().anyMatch(it -> name.equals(it.bitmaps().get(drive)))) {
+          continue;
+        }
+        if (bitmap.isInconsistent()) {
+          broken.add(bitmap);
+        } else if (OF_VIRTNBDBACKUP.matcher(name).matches()
+            && kept.stream().noneMatch(it -> it.name().equals(name))) {
+          adopted.computeIfAbsent(name, _ -> new TreeMap<>()).put(drive, name);
+        }
+      }
+    });
     if (!broken.isEmpty()) {
       libvirt.removeBitmaps(uuid, broken);
       broken.forEach(it -> report(guest, "the broken bitmap " + it.name() + " was removed"));
@@ -160,10 +159,9 @@ final class CheckpointRepair {
   private static boolean hasAllBitmaps(Checkpoint checkpoint, Map<String, List<Bitmap>> byDrive) {
     return checkpoint.bitmaps().entrySet().stream()
         .filter(it -> byDrive.containsKey(it.getKey()))
-        .allMatch(
-            it ->
-                byDrive.getOrDefault(it.getKey(), List.of()).stream()
-                    .anyMatch(bitmap -> bitmap.name().equals(it.getValue())));
+        .allMatch(it ->
+            byDrive.getOrDefault(it.getKey(), List.of()).stream()
+                .anyMatch(bitmap -> bitmap.name().equals(it.getValue())));
   }
 
   private void report(DomainStatus guest, String change) {

@@ -168,18 +168,16 @@ public final class ClusterOverview {
   public Optional<List<Messenger.Peer>> peers() {
     return current()
         .filter(it -> !it.keys().isEmpty() && !ports.cluster().isUnavailable())
-        .map(
-            cluster ->
-                cluster.facts().offers().stream()
-                    .filter(this::isOfOtherHost)
-                    .map(
-                        it ->
-                            new Messenger.Peer(
-                                it.host(),
-                                it.member(),
-                                cluster.hosts().liveness(it.member()),
-                                it.bulletin().alarms()))
-                    .toList());
+        .map(cluster ->
+            cluster.facts().offers().stream()
+                .filter(this::isOfOtherHost)
+                .map(it ->
+                    new Messenger.Peer(
+                        it.host(),
+                        it.member(),
+                        cluster.hosts().liveness(it.member()),
+                        it.bulletin().alarms()))
+                .toList());
   }
 
   /**
@@ -562,9 +560,8 @@ public final class ClusterOverview {
             || (freeAt != null && ports.nanos() - (freeAt - resetTakes) >= 0);
     List<GuestRecord> leaving =
         all.stream()
-            .filter(
-                it ->
-                    it.decision().failoverAt().isPresent() && it.record().run().host().equals(host))
+            .filter(it ->
+                it.decision().failoverAt().isPresent() && it.record().run().host().equals(host))
             .map(GuestScheduler.Status::record)
             .toList();
     // A host that is back has the first right to its guests, which the placement does not know.

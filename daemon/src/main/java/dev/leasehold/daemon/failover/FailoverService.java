@@ -553,10 +553,9 @@ public final class FailoverService extends Service implements LeaseListener, Gue
   public List<GuestHistory> histories() {
     Instant now = context.clock().wallTime();
     return withRecords().stream()
-        .flatMap(
-            cluster ->
-                controllers.orElseThrow().scheduler().status().stream()
-                    .map(guest -> GuestHistory.of(guest.record(), cluster.facts()::policyOf, now)))
+        .flatMap(cluster ->
+            controllers.orElseThrow().scheduler().status().stream()
+                .map(guest -> GuestHistory.of(guest.record(), cluster.facts()::policyOf, now)))
         .toList();
   }
 
@@ -603,11 +602,10 @@ public final class FailoverService extends Service implements LeaseListener, Gue
     return controllers
         .flatMap(it -> it.scheduler().guestInFailover())
         .map(guest -> "the failover of guest " + guest + " is not over")
-        .or(
-            () ->
-                controllers
-                    .filter(it -> it.scheduler().hasJobs())
-                    .map(_ -> "a guest is being moved, started or stopped"));
+        .or(() ->
+            controllers
+                .filter(it -> it.scheduler().hasJobs())
+                .map(_ -> "a guest is being moved, started or stopped"));
   }
 
   @Override
@@ -631,16 +629,15 @@ public final class FailoverService extends Service implements LeaseListener, Gue
   @Override
   public void retire() {
     retired = true;
-    controllers.ifPresent(
-        it -> {
-          it.scheduler().retire();
-          long end = context.clock().bootNanos() + LAST_RECORDS.toNanos();
-          while (it.scheduler().hasUnrecordedEnds()
-              && it.guests().isHostShuttingDown()
-              && context.clock().bootNanos() < end) {
-            context.tasks().sleep(POLL_INTERVAL);
-          }
-        });
+    controllers.ifPresent(it -> {
+      it.scheduler().retire();
+      long end = context.clock().bootNanos() + LAST_RECORDS.toNanos();
+      while (it.scheduler().hasUnrecordedEnds()
+          && it.guests().isHostShuttingDown()
+          && context.clock().bootNanos() < end) {
+        context.tasks().sleep(POLL_INTERVAL);
+      }
+    });
   }
 
   @Override

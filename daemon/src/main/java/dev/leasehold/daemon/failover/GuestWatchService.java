@@ -154,10 +154,8 @@ public final class GuestWatchService extends Service implements LeaseListener {
 
   private boolean hasValidLeases(UUID guest) {
     return context.resources().holdersOf(LeaseSnapshot::granted).stream()
-        .anyMatch(
-            holder ->
-                holder.label().guestUuid().equals(Optional.of(guest))
-                    && holder.killAttempts() == 0);
+        .anyMatch(holder ->
+            holder.label().guestUuid().equals(Optional.of(guest)) && holder.killAttempts() == 0);
   }
 
   private void checkImages() {

@@ -148,13 +148,11 @@ final class ImageAlarms {
     writesByPid = watched;
     probes.poll(current.values());
     Map<String, Problem> unavailable = new LinkedHashMap<>();
-    current.forEach(
-        (key, image) ->
-            image
-                .fault()
-                .ifPresent(
-                    fault ->
-                        unavailable.computeIfAbsent(key.guest(), _ -> image.unavailable(fault))));
+    current.forEach((key, image) ->
+        image
+            .fault()
+            .ifPresent(
+                fault -> unavailable.computeIfAbsent(key.guest(), _ -> image.unavailable(fault))));
     problems =
         Stream.concat(
                 unavailable.values().stream(),

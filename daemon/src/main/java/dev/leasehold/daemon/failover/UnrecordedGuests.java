@@ -93,11 +93,10 @@ final class UnrecordedGuests {
   List<Listed> own(Optional<List<GuestRecord>> records, Instant now) {
     RecordIndex index = new RecordIndex(records.orElse(List.of()));
     return inLibvirt.stream()
-        .filter(
-            it ->
-                it.protection() == Protection.NOT_NEEDED
-                    || (records.isPresent()
-                        && Duration.between(it.since(), now).abs().compareTo(RECORDING) >= 0))
+        .filter(it ->
+            it.protection() == Protection.NOT_NEEDED
+                || (records.isPresent()
+                    && Duration.between(it.since(), now).abs().compareTo(RECORDING) >= 0))
         .filter(it -> !index.describes(it))
         .map(it -> asOfNow(it, now))
         .filter(it -> !index.describes(it))

@@ -148,11 +148,10 @@ public final class JournalText {
             .flag(space.used())
             .flag(space.usedByOrphans())
             .raw(guard);
-    credentials.ifPresent(
-        its -> {
-          line.raw(its.uid()).raw(its.gid());
-          its.groups().forEach(line::raw);
-        });
+    credentials.ifPresent(its -> {
+      line.raw(its.uid()).raw(its.gid());
+      its.groups().forEach(line::raw);
+    });
     Line seen = new Line(SEEN).name(space.spec().name()).text(space.file());
     for (Resumption.Seen host : space.hosts()) {
       seen.raw(host.hostId())

@@ -80,9 +80,8 @@ public final class LossFile {
             .put("at", loss.at().toEpochMilli())
             .put("why", loss.why());
     loss.member()
-        .ifPresent(
-            member ->
-                fields.put("host_id", member.hostId()).put("generation", member.generation()));
+        .ifPresent(member ->
+            fields.put("host_id", member.hostId()).put("generation", member.generation()));
     loss.over().ifPresent(over -> fields.put("over", over.toEpochMilli()));
     return fields.putItems("holder", loss.holders().stream().map(LossFile::fields).toList());
   }

@@ -32,12 +32,11 @@ public record NotedHolders(boolean running, boolean guarded, Resumption left) {
    */
   public static Optional<NotedHolders> read(Path socket, Processes processes) {
     return journal(socket, processes)
-        .map(
-            found ->
-                new NotedHolders(
-                    processes.isAlive(found.left().program()),
-                    found.guards().values().stream().anyMatch(kind -> kind != ResetKind.NONE),
-                    inUse(found.left())));
+        .map(found ->
+            new NotedHolders(
+                processes.isAlive(found.left().program()),
+                found.guards().values().stream().anyMatch(kind -> kind != ResetKind.NONE),
+                inUse(found.left())));
   }
 
   /**

@@ -32,10 +32,8 @@ public record GuardState(
    */
   public boolean guardsMoreThan(Set<String> knownTests, Processes processes) {
     return holders.stream()
-        .filter(
-            holder ->
-                orders.deadlines().containsKey(holder.test())
-                    && !knownTests.contains(holder.test()))
+        .filter(holder ->
+            orders.deadlines().containsKey(holder.test()) && !knownTests.contains(holder.test()))
         .anyMatch(holder -> device.path().isPresent() || processes.isAlive(holder.process()));
   }
 }

@@ -58,11 +58,10 @@ final class HttpListener implements AutoCloseable {
             Thread.ofPlatform().daemon().name("leasehold-http").factory());
     workers.allowCoreThreadTimeOut(true);
     RateLimiter pace = new RateLimiter(REQUESTS_PER_SECOND);
-    server.setExecutor(
-        request -> {
-          pace.await();
-          workers.execute(request);
-        });
+    server.setExecutor(request -> {
+      pace.await();
+      workers.execute(request);
+    });
   }
 
   /**

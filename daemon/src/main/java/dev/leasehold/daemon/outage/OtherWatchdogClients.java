@@ -187,11 +187,10 @@ public final class OtherWatchdogClients {
             Stream.concat(
                 last.ofWdmd().stream().map(OtherWatchdogClients::nameOf),
                 near.stream().map(OtherWatchdogClients::nameOf)))
-        .map(
-            names ->
-                ("the watchdog also guards %s, whose leases expire in an outage; it may then reset"
-                        + " this host, which stops the guests of all hosts. Before an outage, %s")
-                    .formatted(names, String.join("; ", remedies)));
+        .map(names ->
+            ("the watchdog also guards %s, whose leases expire in an outage; it may then reset"
+                    + " this host, which stops the guests of all hosts. Before an outage, %s")
+                .formatted(names, String.join("; ", remedies)));
   }
 
   /**
@@ -202,15 +201,13 @@ public final class OtherWatchdogClients {
    */
   Optional<String> noteOn(String lockspacePath) {
     return found
-        .flatMap(
-            last ->
-                named(
-                    last.lockspaces().stream()
-                        .filter(spec -> !last.seemToShareStorage(spec.path(), lockspacePath))
-                        .map(OtherWatchdogClients::nameOf)))
-        .map(
-            names ->
-                "the watchdog may reset this host if the outage also hits the storage of " + names);
+        .flatMap(last ->
+            named(
+                last.lockspaces().stream()
+                    .filter(spec -> !last.seemToShareStorage(spec.path(), lockspacePath))
+                    .map(OtherWatchdogClients::nameOf)))
+        .map(names ->
+            "the watchdog may reset this host if the outage also hits the storage of " + names);
   }
 
   /** Lists the first few names; empty if there is none. */

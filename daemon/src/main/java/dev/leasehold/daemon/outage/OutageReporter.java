@@ -100,11 +100,10 @@ public record OutageReporter(
     Problem split = ProblemKind.STORAGE_SPLIT.ofStore(standing.store().path());
     return standing.peers().stream()
         .filter(PeerView::isSplit)
-        .map(
-            it ->
-                split
-                    .with(Field.HOST, standing.nameOf(it.hostId()))
-                    .with(Field.REACHABLE, it.answers()));
+        .map(it ->
+            split
+                .with(Field.HOST, standing.nameOf(it.hostId()))
+                .with(Field.REACHABLE, it.answers()));
   }
 
   private Optional<OutageStanding> standingIn(Name lockspace) {

@@ -209,10 +209,8 @@ final class RestartSite implements SelfRestart.RestartPort {
     return watchdog
         .rules()
         .keepReason(wanted, this::doAllHostsReadRecords)
-        .or(
-            () ->
-                manualRestartReason()
-                    .map(why -> "the daemon does not restart itself, because " + why));
+        .or(() ->
+            manualRestartReason().map(why -> "the daemon does not restart itself, because " + why));
   }
 
   /**

@@ -309,13 +309,12 @@ public final class GracefulShutdown {
     var outages = context.manager().outages();
     return context.lockspaces().stream()
         .filter(space -> space.validUntil().isPresent() && !space.dead())
-        .anyMatch(
-            space ->
-                hangs(space.lastResult(), space.lastSuccess(), space.lastAttempt(), now)
-                    || outages
-                        .view(space.spec().name())
-                        .filter(it -> reliesOnFarewell(it))
-                        .isPresent());
+        .anyMatch(space ->
+            hangs(space.lastResult(), space.lastSuccess(), space.lastAttempt(), now)
+                || outages
+                    .view(space.spec().name())
+                    .filter(it -> reliesOnFarewell(it))
+                    .isPresent());
   }
 
   /**

@@ -130,10 +130,8 @@ public final class ConfigurationFiles {
   public static boolean isNeeded(Environment environment) {
     Processes processes = HostPorts.processes();
     return NotedHolders.read(environment.runDirectory().resolve("sanlock.sock"), processes)
-        .filter(
-            noted ->
-                noted.isAnyAlive(processes)
-                    || (noted.guarded() && !noted.lockspacePaths().isEmpty()))
+        .filter(noted ->
+            noted.isAnyAlive(processes) || (noted.guarded() && !noted.lockspacePaths().isEmpty()))
         .isPresent();
   }
 

@@ -69,11 +69,10 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
    */
   public List<SeenHost> hosts(LockspaceView view) {
     return SeenHost.all(manager(), view, clock()).stream()
-        .map(
-            host ->
-                context.events().hosts().isUnresponsive(view.spec().name(), host.member())
-                    ? host.asUnresponsive()
-                    : host)
+        .map(host ->
+            context.events().hosts().isUnresponsive(view.spec().name(), host.member())
+                ? host.asUnresponsive()
+                : host)
         .toList();
   }
 

@@ -107,11 +107,10 @@ final class EngineKnowledge implements HostKnowledge {
   public List<LeaseLine> held(List<LeaseLine> read) {
     Map<String, LeaseLine> files = byName(read);
     return daemon.inStore(state).map(this::leasesHeldIn).orElse(List.of()).stream()
-        .map(
-            held ->
-                Optional.ofNullable(files.get(held.name()))
-                    .filter(file -> hasMoreDetail(file, held))
-                    .orElse(held))
+        .map(held ->
+            Optional.ofNullable(files.get(held.name()))
+                .filter(file -> hasMoreDetail(file, held))
+                .orElse(held))
         .toList();
   }
 

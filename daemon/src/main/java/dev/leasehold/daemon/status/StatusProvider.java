@@ -95,12 +95,11 @@ public final class StatusProvider {
   private List<Renewal> renewals() {
     long now = daemon.clock().monotonicSeconds();
     return renewalRecords().stream()
-        .map(
-            it ->
-                new Renewal(
-                    now - it.timestamp(),
-                    Math.max(it.readTime().toNanos(), it.writeTime().toNanos()) / 1e6,
-                    it.nextTimeouts() + it.nextErrors()))
+        .map(it ->
+            new Renewal(
+                now - it.timestamp(),
+                Math.max(it.readTime().toNanos(), it.writeTime().toNanos()) / 1e6,
+                it.nextTimeouts() + it.nextErrors()))
         .toList();
   }
 

@@ -73,12 +73,11 @@ public record KeptSockets(
         .sorted(
             Comparator.comparingLong(one -> Long.parseLong(one.name().substring(name.length()))))
         .flatMap(one -> connection(one.number()).map(c -> new Kept(one.name(), c)).stream())
-        .reduce(
-            (earlier, later) -> {
-              earlier.connection().close();
-              stopKeeping(earlier.name());
-              return later;
-            });
+        .reduce((earlier, later) -> {
+          earlier.connection().close();
+          stopKeeping(earlier.name());
+          return later;
+        });
   }
 
   /** Closes the descriptors that nobody has taken, and has systemd drop those of watchdog tests. */

@@ -50,9 +50,8 @@ public record KeptWdmd(KeptSockets kept) implements WdmdLink {
   @Override
   public Optional<Watchdog.Test> inherit(String test, int fireTimeout) {
     return kept.takeTest(test)
-        .map(
-            found ->
-                client(fireTimeout).inherited(found.connection(), test, /* kept= */ found.name()));
+        .map(found ->
+            client(fireTimeout).inherited(found.connection(), test, /* kept= */ found.name()));
   }
 
   @Override

@@ -79,11 +79,10 @@ public enum ServiceJob {
   /** Says why systemd might not start a successor at once, as a clause. */
   public static Optional<String> whyStartWouldWait(Map<String, String> variables) {
     return unit(variables)
-        .flatMap(
-            unit ->
-                jobs()
-                    .map(jobs -> delayingJob(unit, jobs))
-                    .orElse(Optional.of("systemd does not answer")));
+        .flatMap(unit ->
+            jobs()
+                .map(jobs -> delayingJob(unit, jobs))
+                .orElse(Optional.of("systemd does not answer")));
   }
 
   /**
@@ -115,10 +114,8 @@ public enum ServiceJob {
   /** Whether systemd has started this process automatically, because its predecessor failed. */
   public static boolean isAutomaticRestart(Map<String, String> variables) {
     return unit(variables)
-        .flatMap(
-            unit ->
-                SystemProgram.REAL.run(
-                    "systemctl", "show", "--property=NRestarts", "--value", unit))
+        .flatMap(unit ->
+            SystemProgram.REAL.run("systemctl", "show", "--property=NRestarts", "--value", unit))
         .filter(restarts -> !restarts.equals(List.of("0")))
         .isPresent();
   }
@@ -127,11 +124,10 @@ public enum ServiceJob {
   public static Optional<String> noRestartReason(Map<String, String> variables) {
     return unit(variables)
         .filter(unit -> !isRestarted(unit))
-        .map(
-            unit ->
-                "systemd would start no successor; "
-                    + unit
-                    + " must have Restart=always, and must not be masked");
+        .map(unit ->
+            "systemd would start no successor; "
+                + unit
+                + " must have Restart=always, and must not be masked");
   }
 
   private static boolean isRestarted(String unit) {

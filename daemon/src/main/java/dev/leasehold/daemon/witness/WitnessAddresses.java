@@ -105,21 +105,20 @@ public final class WitnessAddresses {
 
   private static List<String> ranked(Map<String, List<InetAddress>> byInterface, Path sysfs) {
     List<Candidate> candidates = new ArrayList<>();
-    byInterface.forEach(
-        (name, all) -> {
-          List<String> addresses =
-              all.stream()
-                  .filter(it -> !it.isLoopbackAddress() && !it.isLinkLocalAddress())
-                  .map(WitnessAddresses::text)
-                  .sorted() // IPv4 comes first, because a bracket sorts behind the digits.
-                  .toList();
-          if (!addresses.isEmpty() && !PRIVATE.matcher(name).matches()) {
-            Link link = linkOf(sysfs.resolve(name));
-            for (int i = 0; i < addresses.size(); i++) {
-              candidates.add(new Candidate(addresses.get(i), link, i));
-            }
-          }
-        });
+    byInterface.forEach((name, all) -> {
+      List<String> addresses =
+          all.stream()
+              .filter(it -> !it.isLoopbackAddress() && !it.isLinkLocalAddress())
+              .map(WitnessAddresses::text)
+              .sorted() // IPv4 comes first, because a bracket sorts behind the digits.
+              .toList();
+      if (!addresses.isEmpty() && !PRIVATE.matcher(name).matches()) {
+        Link link = linkOf(sysfs.resolve(name));
+        for (int i = 0; i < addresses.size(); i++) {
+          candidates.add(new Candidate(addresses.get(i), link, i));
+        }
+      }
+    });
     return candidates.stream()
         .sorted(
             Comparator.comparing((Candidate it) -> it.link() == Link.INNER_BRIDGE)

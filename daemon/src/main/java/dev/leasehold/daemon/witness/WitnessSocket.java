@@ -141,12 +141,11 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
     String setting = "witness_listen = \"" + listen.get() + "\"";
     InetSocketAddress address =
         WitnessAddresses.parse(listen.get())
-            .orElseThrow(
-                () ->
-                    new IOException(
-                        setting
-                            + " is not a port, or an IP address with a port; correct it in"
-                            + " leasehold.conf"));
+            .orElseThrow(() ->
+                new IOException(
+                    setting
+                        + " is not a port, or an IP address with a port; correct it in"
+                        + " leasehold.conf"));
     boolean isFixed = address.getPort() != 0; // With port 0 the kernel chooses a free port.
     if (isFixed) {
       reserve.accept(listen.get(), address);

@@ -90,11 +90,10 @@ class UnrecordedGuestsTest {
         .containsExactly(tuple("wiki", state), tuple("web", GuestState.STOPPED));
     assertThat(rows.problems())
         .hasSize(problems)
-        .allMatch(
-            it ->
-                it.kind() == ProblemKind.GUEST_DOWN
-                    && it.subject().equals("wiki")
-                    && it.get(Field.HOST).equals("kvm1"));
+        .allMatch(it ->
+            it.kind() == ProblemKind.GUEST_DOWN
+                && it.subject().equals("wiki")
+                && it.get(Field.HOST).equals("kvm1"));
   }
 
   @ParameterizedTest

@@ -104,14 +104,11 @@ class StatusProviderTest {
 
   private static List<String> holders(StatusDocument answer) {
     return answer.store().leases().stream()
-        .flatMap(
-            lease ->
-                lease.holders().stream()
-                    .map(
-                        it ->
-                            "%s %d %s"
-                                .formatted(
-                                    lease.title(), it.hostId(), it.label().orElseThrow().name())))
+        .flatMap(lease ->
+            lease.holders().stream()
+                .map(it ->
+                    "%s %d %s"
+                        .formatted(lease.title(), it.hostId(), it.label().orElseThrow().name())))
         .toList();
   }
 

@@ -61,28 +61,26 @@ class DaemonJournalTest {
 
   @Test
   void whatAServiceKeepsOfAHolderIsOnRecord() throws Exception {
-    withEngine(
-        (manager, file) -> {
-          HolderId holder = self(manager);
-          manager.leases().remember(holder, "its disks");
-          assertThat(noted(file)).extracting(HolderSnapshot::memo).containsExactly("its disks");
-          manager.leases().unregister(holder);
-          assertThat(noted(file)).isEmpty();
-        });
+    withEngine((manager, file) -> {
+      HolderId holder = self(manager);
+      manager.leases().remember(holder, "its disks");
+      assertThat(noted(file)).extracting(HolderSnapshot::memo).containsExactly("its disks");
+      manager.leases().unregister(holder);
+      assertThat(noted(file)).isEmpty();
+    });
   }
 
   /** Whatever happened often before, the file stays short. */
   @Test
   void theJournalBeginsAnewNowAndThen() throws Exception {
-    withEngine(
-        (manager, file) -> {
-          HolderId holder = self(manager);
-          String message = "x".repeat(10_000);
-          for (int i = 0; i < 1_000; i++) {
-            manager.leases().remember(holder, message + i);
-          }
-          assertThat(noted(file)).extracting(HolderSnapshot::memo).containsExactly(message + 999);
-          assertThat(Files.size(file.path())).isLessThan(1_200_000);
-        });
+    withEngine((manager, file) -> {
+      HolderId holder = self(manager);
+      String message = "x".repeat(10_000);
+      for (int i = 0; i < 1_000; i++) {
+        manager.leases().remember(holder, message + i);
+      }
+      assertThat(noted(file)).extracting(HolderSnapshot::memo).containsExactly(message + 999);
+      assertThat(Files.size(file.path())).isLessThan(1_200_000);
+    });
   }
 }

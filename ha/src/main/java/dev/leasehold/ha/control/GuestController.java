@@ -292,9 +292,8 @@ final class GuestController implements ProcessGate.Driver, StartCandidate {
   /** Whether the guest's process has ended here, and its record does not say so yet. */
   boolean hasUnrecordedEnd() {
     return runs.written()
-        .filter(
-            run ->
-                record().filter(it -> it.isSameRun(run) && it.run().end() == End.NONE).isPresent())
+        .filter(run ->
+            record().filter(it -> it.isSameRun(run) && it.run().end() == End.NONE).isPresent())
         .filter(run -> !ports.processes().isAlive(uuid, run.run().pid()))
         .isPresent();
   }
@@ -616,19 +615,18 @@ final class GuestController implements ProcessGate.Driver, StartCandidate {
     Optional<GuestView.LocalProcess> running =
         observed
             .process()
-            .map(
-                it ->
-                    new GuestView.LocalProcess(
-                        it.id(),
-                        it.guest().name(),
-                        it.isStarting(),
-                        it.isRunning(),
-                        it.isSuspended(),
-                        it.isPaused(),
-                        it.migrates(),
-                        runs.haltOf(it.guest()),
-                        observed.leases().size(),
-                        runs.written(it.guest().pid())));
+            .map(it ->
+                new GuestView.LocalProcess(
+                    it.id(),
+                    it.guest().name(),
+                    it.isStarting(),
+                    it.isRunning(),
+                    it.isSuspended(),
+                    it.isPaused(),
+                    it.migrates(),
+                    runs.haltOf(it.guest()),
+                    observed.leases().size(),
+                    runs.written(it.guest().pid())));
     boolean hasEnabledAutostart = running.map(it -> it.id().pid()).equals(autostartEnabledFor);
     GuestView.Progress progress =
         new GuestView.Progress(
@@ -705,16 +703,15 @@ final class GuestController implements ProcessGate.Driver, StartCandidate {
     List<RecordedLease> leases = observed.leases();
     ports
         .actions()
-        .execute(
-            () -> {
-              Upkeep.Result result = upkeep.run(view, next, running, leases);
-              boolean isNews = !isRoutine || !(result instanceof Upkeep.Done);
-              shared.inNextRound().accept(() -> take(result, view, isNews));
-              // A routine comparison that has changed nothing need not wake the scheduler.
-              if (isNews || isDirty) {
-                shared.wake().run();
-              }
-            });
+        .execute(() -> {
+          Upkeep.Result result = upkeep.run(view, next, running, leases);
+          boolean isNews = !isRoutine || !(result instanceof Upkeep.Done);
+          shared.inNextRound().accept(() -> take(result, view, isNews));
+          // A routine comparison that has changed nothing need not wake the scheduler.
+          if (isNews || isDirty) {
+            shared.wake().run();
+          }
+        });
   }
 
   /** Applies the result of an upkeep worker. The view is the one for which it was started. */

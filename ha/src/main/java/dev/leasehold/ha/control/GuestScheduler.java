@@ -315,12 +315,11 @@ public final class GuestScheduler {
     if (!version.equals(definitionsListed)) {
       definitionsListed = version;
       Map<UUID, String> names = ports.definitions().names();
-      reportInNextRound(
-          () -> {
-            names.keySet().forEach(this::controllerOf);
-            controllers.forEach(
-                (guest, it) -> it.takeDefinedName(Optional.ofNullable(names.get(guest))));
-          });
+      reportInNextRound(() -> {
+        names.keySet().forEach(this::controllerOf);
+        controllers.forEach(
+            (guest, it) -> it.takeDefinedName(Optional.ofNullable(names.get(guest))));
+      });
     }
   }
 
@@ -412,16 +411,14 @@ public final class GuestScheduler {
       Map<Integer, List<RecordedLease>> held = OwnLeases.byPid(ports.cluster().ownLeases());
       Map<UUID, GuestProcess> byGuest = new LinkedHashMap<>();
       // QEMU's user can invent a second process of a guest, but no lease for it.
-      processes.forEach(
-          it ->
-              byGuest.merge(
-                  it.guest().uuid(),
-                  it,
-                  (first, second) -> held.containsKey(first.guest().pid()) ? first : second));
-      byGuest.forEach(
-          (guest, it) ->
-              controllerOf(guest)
-                  .observe(Optional.of(it), held.getOrDefault(it.guest().pid(), List.of())));
+      processes.forEach(it ->
+          byGuest.merge(
+              it.guest().uuid(),
+              it,
+              (first, second) -> held.containsKey(first.guest().pid()) ? first : second));
+      byGuest.forEach((guest, it) ->
+          controllerOf(guest)
+              .observe(Optional.of(it), held.getOrDefault(it.guest().pid(), List.of())));
       withProcess.stream()
           .filter(guest -> !byGuest.containsKey(guest))
           .forEach(guest -> controllerOf(guest).observe(Optional.empty(), List.of()));
@@ -442,9 +439,8 @@ public final class GuestScheduler {
     if (!isSame) {
       listed.keySet().forEach(this::controllerOf);
     }
-    controllers.forEach(
-        (guest, controller) ->
-            controller.takeListed(Optional.ofNullable(listed.get(guest)), snapshot));
+    controllers.forEach((guest, controller) ->
+        controller.takeListed(Optional.ofNullable(listed.get(guest)), snapshot));
   }
 
   /** Makes all controllers decide again after a change that concerns all guests. */
@@ -459,14 +455,13 @@ public final class GuestScheduler {
             definitions,
             ports.daemon().hasWatchdog(),
             ports.processes().halts(),
-            snapshot.map(
-                it ->
-                    new ClusterFacts(
-                        it.hosts(),
-                        it.facts().offers().stream().map(GuestStore.Offer::member).toList(),
-                        it.facts().policies(),
-                        it.ha(),
-                        it.keys())));
+            snapshot.map(it ->
+                new ClusterFacts(
+                    it.hosts(),
+                    it.facts().offers().stream().map(GuestStore.Offer::member).toList(),
+                    it.facts().policies(),
+                    it.ha(),
+                    it.keys())));
     if (!circumstances.equals(Optional.of(now))) {
       circumstances = Optional.of(now);
       controllers.values().forEach(GuestController::markDirty);
@@ -478,12 +473,11 @@ public final class GuestScheduler {
       controllers.computeIfPresent(
           guest.uuid(), (uuid, it) -> it.isObsolete() && !askedAt.containsKey(uuid) ? null : it);
     }
-    askedAt.forEach(
-        (guest, at) -> {
-          if (now - at > Duration.ofHours(1).toNanos() && askedAt.remove(guest, at)) {
-            controllerOf(guest).markDirty();
-          }
-        });
+    askedAt.forEach((guest, at) -> {
+      if (now - at > Duration.ofHours(1).toNanos() && askedAt.remove(guest, at)) {
+        controllerOf(guest).markDirty();
+      }
+    });
   }
 
   // ---- libvirt's calls ----
@@ -516,10 +510,9 @@ public final class GuestScheduler {
         .filter(it -> RecordedLeases.mayHold(it, missing.resource().toString(), hosts))
         .filter(it -> me.filter(own -> it.isUnderHostId(ports.machine(), own)).isEmpty())
         .findFirst()
-        .map(
-            it ->
-                "guest %s on host %s may still hold it. That host puts the file back within a minute. If that host is powered off, run: leasehold fenced %s"
-                    .formatted(it.guest().name(), it.run().host(), StartAdvice.hostOperand(it)));
+        .map(it ->
+            "guest %s on host %s may still hold it. That host puts the file back within a minute. If that host is powered off, run: leasehold fenced %s"
+                .formatted(it.guest().name(), it.run().host(), StartAdvice.hostOperand(it)));
   }
 
   /** Notes that this host may soon stop the guests of a store that is in an outage. */
@@ -536,10 +529,8 @@ public final class GuestScheduler {
             .map(LeaseSnapshot::member)
             .findFirst();
     Map<Integer, List<RecordedLease>> held = OwnLeases.byPid(leases);
-    member.ifPresent(
-        me ->
-            reportInNextRound(
-                () -> controllers.values().forEach(it -> it.noteStopByOutage(held, me))));
+    member.ifPresent(me ->
+        reportInNextRound(() -> controllers.values().forEach(it -> it.noteStopByOutage(held, me))));
   }
 
   private void reportInNextRound(Runnable report) {

@@ -183,11 +183,9 @@ final class OrderBook {
 
   private boolean isWithdrawing(UUID guest) {
     return jobs.stream()
-        .anyMatch(
-            job ->
-                job.withdrawn.contains(guest)
-                    && job.openOrders()
-                        .anyMatch(it -> it.guest().equals(guest) && mayWithdraw(it)));
+        .anyMatch(job ->
+            job.withdrawn.contains(guest)
+                && job.openOrders().anyMatch(it -> it.guest().equals(guest) && mayWithdraw(it)));
   }
 
   /** Once its guest has shut down, an order can no longer be cancelled. */

@@ -152,11 +152,8 @@ final class RestartGroups {
   void holdsUp() {
     heldAt = Optional.of(ports.nanos());
     int rank = first.map(Unready::rank).orElse(-1);
-    unready.replaceAll(
-        (_, it) ->
-            it.rank() == rank
-                ? new Unready(it.name(), rank, it.run(), Optional.of(endOf(it)))
-                : it);
+    unready.replaceAll((_, it) ->
+        it.rank() == rank ? new Unready(it.name(), rank, it.run(), Optional.of(endOf(it))) : it);
   }
 
   private long endOf(Unready guest) {

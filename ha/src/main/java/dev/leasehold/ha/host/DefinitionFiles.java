@@ -139,16 +139,15 @@ public final class DefinitionFiles implements LocalDefinitions {
     Optional<Instant> written = LibvirtFiles.written(directory, name);
     Optional<String> xml = written.flatMap(_ -> LibvirtFiles.read(directory, name));
     return xml.flatMap(it -> Domain.parse(it, directory))
-        .map(
-            it ->
-                new ParsedDefinition(
-                    it,
-                    new Definition.Local(
-                        name,
-                        xml.orElseThrow(),
-                        GuestDisks.exclusive(it),
-                        written.orElseThrow(),
-                        GuestFiles.hasAutostart(name))));
+        .map(it ->
+            new ParsedDefinition(
+                it,
+                new Definition.Local(
+                    name,
+                    xml.orElseThrow(),
+                    GuestDisks.exclusive(it),
+                    written.orElseThrow(),
+                    GuestFiles.hasAutostart(name))));
   }
 
   @Override

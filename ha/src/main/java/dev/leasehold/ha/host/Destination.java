@@ -98,9 +98,8 @@ public record Destination(Libvirt libvirt) {
     }
     return causes.stream()
         .findFirst()
-        .map(
-            cause ->
-                "libvirt on this host does not list %d of the snapshots of guest %s, whose data is unchanged: %s"
-                    .formatted(causes.size(), guest.guest().name(), cause));
+        .map(cause ->
+            "libvirt on this host does not list %d of the snapshots of guest %s, whose data is unchanged: %s"
+                .formatted(causes.size(), guest.guest().name(), cause));
   }
 }

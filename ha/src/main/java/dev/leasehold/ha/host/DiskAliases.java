@@ -42,13 +42,12 @@ public record DiskAliases(Path leases) {
                 // If the definition has the recorded path too, the lease of that path refuses it.
                 .filter(
                     disk -> record.run().end() == GuestRecord.End.NONE && !images.contains(disk))
-                .filter(
-                    disk ->
-                        // An inode number alone may be that of another guest's removed image. The
-                        // guest's own recorded path may exist only on the other host.
-                        isOwn
-                            ? hasIdentity(record, disk, here) || isSameFile(disk, path)
-                            : hasIdentity(record, disk, here) && isSameFile(disk, path))
+                .filter(disk ->
+                    // An inode number alone may be that of another guest's removed image. The
+                    // guest's own recorded path may exist only on the other host.
+                    isOwn
+                        ? hasIdentity(record, disk, here) || isSameFile(disk, path)
+                        : hasIdentity(record, disk, here) && isSameFile(disk, path))
                 .findFirst();
         if (same.isPresent()) {
           return Optional.of(message(name, path, same.get(), record, isOwn));
@@ -63,14 +62,12 @@ public record DiskAliases(Path leases) {
     Optional<DiskIdentity> here =
         NetworkDisks.is(image) ? Optional.empty() : new DiskIdentities(leases).find(image);
     return records.stream()
-        .filter(
-            record ->
-                record.guest().images().stream()
-                    .anyMatch(
-                        path ->
-                            path.equals(image)
-                                ? isSameStorage(record, image, here)
-                                : hasIdentity(record, path, here) && isSameFile(path, image)))
+        .filter(record ->
+            record.guest().images().stream()
+                .anyMatch(path ->
+                    path.equals(image)
+                        ? isSameStorage(record, image, here)
+                        : hasIdentity(record, path, here) && isSameFile(path, image)))
         .toList();
   }
 

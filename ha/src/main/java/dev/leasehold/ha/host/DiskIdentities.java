@@ -95,11 +95,10 @@ public final class DiskIdentities {
     return Stream.of(dataOf(domain), domain.media(), FirmwareState.pathsOf(domain))
         .flatMap(List::stream)
         .distinct()
-        .flatMap(
-            path ->
-                among(known, path)
-                    .or(() -> domain.media().contains(path) ? medium(path, _ -> {}) : find(path))
-                    .stream())
+        .flatMap(path ->
+            among(known, path)
+                .or(() -> domain.media().contains(path) ? medium(path, _ -> {}) : find(path))
+                .stream())
         .toList();
   }
 
@@ -190,13 +189,12 @@ public final class DiskIdentities {
         .filter(image -> !isAsRecorded(record, image).orElse(true))
         .filter(_ -> disks.stream().allMatch(disk -> isAsRecorded(record, disk).orElse(false)))
         .findFirst()
-        .map(
-            image ->
-                ("the backing file %s of guest %s was replaced since the guest last ran, and any"
-                        + " other content destroys its disk; put the original back. Only if this"
-                        + " file is an exact copy, or the disk was rebased on it, run: leasehold"
-                        + " guests %s --forget")
-                    .formatted(image, record.guest().name(), ShellWord.of(record.guest().name())));
+        .map(image ->
+            ("the backing file %s of guest %s was replaced since the guest last ran, and any"
+                    + " other content destroys its disk; put the original back. Only if this"
+                    + " file is an exact copy, or the disk was rebased on it, run: leasehold"
+                    + " guests %s --forget")
+                .formatted(image, record.guest().name(), ShellWord.of(record.guest().name())));
   }
 
   /** Whether a path leads to what the record names; empty if either of them is not known. */
@@ -321,14 +319,11 @@ public final class DiskIdentities {
       return false;
     }
     return store
-        .filter(
-            it ->
-                it.device().equals(mount.device())
-                    || (it.isNfs()
-                        && mount.isNfs()
-                        && it.option("addr").equals(mount.option("addr")))
-                    || (Sharing.of(it.type()) == Sharing.LOCAL
-                        && Sharing.of(mount.type()) == Sharing.LOCAL))
+        .filter(it ->
+            it.device().equals(mount.device())
+                || (it.isNfs() && mount.isNfs() && it.option("addr").equals(mount.option("addr")))
+                || (Sharing.of(it.type()) == Sharing.LOCAL
+                    && Sharing.of(mount.type()) == Sharing.LOCAL))
         .isPresent();
   }
 

@@ -192,10 +192,9 @@ public record DiskSuccession(GuestRecord record) {
         !others.isEmpty()
             && (isOnOlder
                 || others.stream()
-                    .anyMatch(
-                        disk ->
-                            record.guest().backingImages().contains(disk)
-                                || record.guest().formerDisks().contains(disk))
+                    .anyMatch(disk ->
+                        record.guest().backingImages().contains(disk)
+                            || record.guest().formerDisks().contains(disk))
                 || edited.filter(this::predatesHistory).isPresent());
     return had.stream().filter(disk -> isOlder && !disks.contains(disk)).toList();
   }

@@ -130,23 +130,20 @@ public final class FirmwareState implements FirmwareFiles {
     Instant recently = Instant.now().minus(SETTLED);
     return FirmwareFile.withoutUser(domain).stream()
         .map(FirmwareFile::describe)
-        .map(
-            it ->
-                new FileVersion(
-                    it, it.map(DirectoryEntry::modified).filter(recently::isBefore).isPresent()))
+        .map(it ->
+            new FileVersion(
+                it, it.map(DirectoryEntry::modified).filter(recently::isBefore).isPresent()))
         .toList();
   }
 
   @Override
   public List<Copy> copies() {
     List<Copy> copies = new ArrayList<>();
-    files.forEach(
-        (file, it) -> {
-          Optional<Instant> written = file.written(fault -> noteFault(it.kind(), fault));
-          copies.add(
-              new Copy(
-                  it.kind(), it.path(), written, it.isSameFile(), it.isShared(), it.recorded()));
-        });
+    files.forEach((file, it) -> {
+      Optional<Instant> written = file.written(fault -> noteFault(it.kind(), fault));
+      copies.add(
+          new Copy(it.kind(), it.path(), written, it.isSameFile(), it.isShared(), it.recorded()));
+    });
     uncopied.ifPresent(copies::add);
     return copies;
   }
@@ -268,22 +265,18 @@ public final class FirmwareState implements FirmwareFiles {
     }
     String plainPart = String.valueOf(variables.get().getFileName()).replaceAll(".*[&<>'\"]", "");
     return Stream.of(GuestFiles.DEFINITIONS, ConfigFiles.RUNNING_GUESTS)
-        .flatMap(
-            directory ->
-                LibvirtFiles.names(directory).stream()
-                    .filter(other -> !other.equals(domain.name()))
-                    .flatMap(other -> LibvirtFiles.read(directory, other).stream())
-                    // a text search is much faster than parsing
-                    .filter(xml -> xml.contains(plainPart))
-                    .flatMap(xml -> Domain.parse(xml, directory).stream()))
-        .filter(
-            other ->
-                GuestFiles.variables(other).equals(variables)
-                    && !other.uuid().equals(domain.uuid()))
+        .flatMap(directory ->
+            LibvirtFiles.names(directory).stream()
+                .filter(other -> !other.equals(domain.name()))
+                .flatMap(other -> LibvirtFiles.read(directory, other).stream())
+                // a text search is much faster than parsing
+                .filter(xml -> xml.contains(plainPart))
+                .flatMap(xml -> Domain.parse(xml, directory).stream()))
+        .filter(other ->
+            GuestFiles.variables(other).equals(variables) && !other.uuid().equals(domain.uuid()))
         .findFirst()
-        .map(
-            other ->
-                "guest %s here has its UEFI variables in %s, too; give it a file of its own"
-                    .formatted(other.name(), variables.get()));
+        .map(other ->
+            "guest %s here has its UEFI variables in %s, too; give it a file of its own"
+                .formatted(other.name(), variables.get()));
   }
 }

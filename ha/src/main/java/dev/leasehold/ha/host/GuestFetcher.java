@@ -84,10 +84,9 @@ record GuestFetcher(
     }
     return new DiskSuccession(record)
         .refusalOfArchived(domain.get())
-        .or(
-            () ->
-                new DiskIdentities(Path.of(config.diskLeaseDir()))
-                    .refusal(record.withDisksOf(domain.get()), domain.get(), false));
+        .or(() ->
+            new DiskIdentities(Path.of(config.diskLeaseDir()))
+                .refusal(record.withDisksOf(domain.get()), domain.get(), false));
   }
 
   /** See {@link GuestMoves#fetch}. */

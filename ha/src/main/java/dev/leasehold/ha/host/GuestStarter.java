@@ -341,11 +341,10 @@ public record GuestStarter(
               () -> starter.usedTicks(record));
       launch
           .call()
-          .run(
-              () ->
-                  starter.isCancelled.getAsBoolean()
-                      || isCalledOff.getAsBoolean()
-                      || deadline.pollForHang());
+          .run(() ->
+              starter.isCancelled.getAsBoolean()
+                  || isCalledOff.getAsBoolean()
+                  || deadline.pollForHang());
     }
 
     @Override

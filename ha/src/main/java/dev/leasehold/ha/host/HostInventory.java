@@ -384,12 +384,11 @@ public final class HostInventory {
     return namesIn(root.resolve(directory)).stream()
         .filter(name -> name.matches("hugepages-[0-9]{1,18}kB"))
         .sorted()
-        .map(
-            name ->
-                new HugePages(
-                    digits(name),
-                    number(directory + name + "/free_hugepages", "")
-                        - number(directory + name + "/resv_hugepages", "")))
+        .map(name ->
+            new HugePages(
+                digits(name),
+                number(directory + name + "/free_hugepages", "")
+                    - number(directory + name + "/resv_hugepages", "")))
         .filter(pages -> pages.count() > 0)
         .toList();
   }

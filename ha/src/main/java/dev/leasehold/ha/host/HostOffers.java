@@ -81,10 +81,9 @@ public final class HostOffers {
     List<Integer> agents = guests.connectedAgents();
     if (isDue
         || last.filter(it -> it.verdicts().equals(verdicts) && it.obstacle().equals(obstacle))
-            .filter(
-                it ->
-                    (it.room().committed() == committed && it.room().unrecorded() == unrecorded)
-                        || guests.isAnyStarting())
+            .filter(it ->
+                (it.room().committed() == committed && it.room().unrecorded() == unrecorded)
+                    || guests.isAnyStarting())
             .filter(it -> it.agents().equals(agents) && it.bulletin().equals(bulletin))
             .isEmpty()) {
       HostInventory host = new HostInventory();

@@ -155,11 +155,10 @@ public final class Hypervisor {
             found
                 .value()
                 .flatMap(it -> it)
-                .flatMap(
-                    cause ->
-                        obstacle(
-                            "libvirt refuses its definition (" + cause + ")",
-                            "install the same libvirt and QEMU on all hosts")));
+                .flatMap(cause ->
+                    obstacle(
+                        "libvirt refuses its definition (" + cause + ")",
+                        "install the same libvirt and QEMU on all hosts")));
   }
 
   private Optional<FailoverObstacle> findMissingCapability(Emulation guest) {
@@ -193,10 +192,8 @@ public final class Hypervisor {
     return needs.stream()
         .filter(need -> !has.isEmpty() && !has.contains(need))
         .findFirst()
-        .flatMap(
-            need ->
-                obstacle(
-                    "QEMU lacks the " + noun + " " + need, "install the same QEMU on all hosts"));
+        .flatMap(need ->
+            obstacle("QEMU lacks the " + noun + " " + need, "install the same QEMU on all hosts"));
   }
 
   /**

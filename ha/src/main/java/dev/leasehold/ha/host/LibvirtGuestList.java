@@ -99,13 +99,12 @@ public final class LibvirtGuestList {
     Instant started = LibvirtFiles.changed(running, name + ".pid").orElse(written);
     return DomainStatus.read(running, name)
         .filter(it -> !it.isStarting() && !it.hasEnded() && it.hasProcess())
-        .map(
-            it ->
-                describe(
-                    it.domain(),
-                    it.isPaused() ? Activity.PAUSED : Activity.RUNNING,
-                    it.pid(),
-                    started));
+        .map(it ->
+            describe(
+                it.domain(),
+                it.isPaused() ? Activity.PAUSED : Activity.RUNNING,
+                it.pid(),
+                started));
   }
 
   private Listed describe(Domain domain, Activity activity, int pid, Instant since) {

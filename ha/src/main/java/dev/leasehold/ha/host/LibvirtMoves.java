@@ -118,17 +118,15 @@ public final class LibvirtMoves implements GuestMoves {
   @Override
   public Optional<Mobility> mobility(Guest guest) {
     return GuestFiles.ofProcess(guest)
-        .map(
-            files ->
-                new Mobility(
-                    Set.copyOf(Stream.of(Limit.values()).filter(it -> has(files, it)).toList()),
-                    files.disks(),
-                    files.domain().media().stream()
-                        .filter(
-                            path ->
-                                path.startsWith("/dev/") || Sharing.ofFile(path) == Sharing.LOCAL)
-                        .findFirst(),
-                    files.hostBinding(config)));
+        .map(files ->
+            new Mobility(
+                Set.copyOf(Stream.of(Limit.values()).filter(it -> has(files, it)).toList()),
+                files.disks(),
+                files.domain().media().stream()
+                    .filter(
+                        path -> path.startsWith("/dev/") || Sharing.ofFile(path) == Sharing.LOCAL)
+                    .findFirst(),
+                files.hostBinding(config)));
   }
 
   private static boolean has(GuestFiles guest, Limit limit) {
@@ -365,14 +363,10 @@ public final class LibvirtMoves implements GuestMoves {
         GuestFiles.ofProcess(guest).map(GuestFiles::backingImages).orElse(List.of());
     return !Collections.disjoint(GuestFiles.definedDisks(name), below)
         || record
-            .flatMap(
-                it ->
-                    GuestFiles.definitionOf(name)
-                        .flatMap(defined -> new DiskSuccession(it).refusal(name, defined))
-                        .or(
-                            () ->
-                                DefinitionFiles.read(guest.uuid(), name)
-                                    .flatMap(it::olderHardware)))
+            .flatMap(it ->
+                GuestFiles.definitionOf(name)
+                    .flatMap(defined -> new DiskSuccession(it).refusal(name, defined))
+                    .or(() -> DefinitionFiles.read(guest.uuid(), name).flatMap(it::olderHardware)))
             .isPresent();
   }
 

@@ -97,12 +97,11 @@ final class Lvm implements LogicalVolumes.Commands {
 
   private static Future<String> read(InputStream stream) {
     FutureTask<String> reading =
-        new FutureTask<>(
-            () -> {
-              try (stream) {
-                return new String(stream.readAllBytes(), StandardCharsets.UTF_8);
-              }
-            });
+        new FutureTask<>(() -> {
+          try (stream) {
+            return new String(stream.readAllBytes(), StandardCharsets.UTF_8);
+          }
+        });
     Threads.start("leasehold-lvm", reading);
     return reading;
   }

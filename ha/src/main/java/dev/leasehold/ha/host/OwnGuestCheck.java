@@ -53,12 +53,11 @@ public final class OwnGuestCheck {
         .flatMap(file -> mounts.above(file).stream())
         .filter(mount -> mount.type().equals("nfs") && mount.locksAtServer())
         .findFirst()
-        .map(
-            mount ->
-                new FailoverObstacle(
-                    "the NFS 3 server of %s would keep QEMU's file locks until %s has booted again"
-                        .formatted(mount.point(), record.run().host()),
-                    "mount it with NFS 4, or with the option nolock; the leases protect the"
-                        + " disks"));
+        .map(mount ->
+            new FailoverObstacle(
+                "the NFS 3 server of %s would keep QEMU's file locks until %s has booted again"
+                    .formatted(mount.point(), record.run().host()),
+                "mount it with NFS 4, or with the option nolock; the leases protect the"
+                    + " disks"));
   }
 }

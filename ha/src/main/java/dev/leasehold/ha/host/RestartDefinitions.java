@@ -193,14 +193,12 @@ public record RestartDefinitions(
     DiskIdentities here = new DiskIdentities(leases);
     List<DiskIdentity> had = kept.record().guest().identities();
     return xml.media(POOLS_BESIDE).stream()
-        .filter(
-            it ->
-                here.faultOfMedium(it.name(), domain, had, probe)
-                    .equals(Optional.of(Fault.OTHER_MEDIUM)))
-        .map(
-            it ->
-                "%s in drive %s is another medium on this host than on host %s; if it is not meant for this guest, replace that file or eject it"
-                    .formatted(it.name(), it.drive(), kept.record().run().host()))
+        .filter(it ->
+            here.faultOfMedium(it.name(), domain, had, probe)
+                .equals(Optional.of(Fault.OTHER_MEDIUM)))
+        .map(it ->
+            "%s in drive %s is another medium on this host than on host %s; if it is not meant for this guest, replace that file or eject it"
+                .formatted(it.name(), it.drive(), kept.record().run().host()))
         .toList();
   }
 

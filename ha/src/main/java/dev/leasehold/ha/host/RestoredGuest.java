@@ -192,10 +192,8 @@ public record RestoredGuest(
             disks,
             evidence.apart()::contains,
             "its disk %s is on another storage than its record, and may be of another time")
-        .or(
-            () ->
-                first(
-                    added, images::contains, "it has committed its overlay to %s after the backup"))
+        .or(() ->
+            first(added, images::contains, "it has committed its overlay to %s after the backup"))
         .or(() -> first(added, exists, "it has used %s after the backup, which still exists"))
         .or(() -> first(here, exists.and(isUnknown), "its record does not know its image %s"))
         .or(() -> first(disks, this::wasGivenAway, "another guest has had its disk %s since"));

@@ -120,13 +120,12 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
         .filter(now -> !now.links().isEmpty() && !recorded.contains(now))
         .filter(now -> !isAllowed(now, find(now.path(), recorded), qemu))
         .findFirst()
-        .map(
-            now ->
-                ("%s leads through a link that the guest is not known to have been started with"
-                        + " (%s), and the guest would get the file behind it. If you have made that"
-                        + " link, put the real path into the guest's definition; else put the"
-                        + " original file back, and find out who has made the link")
-                    .formatted(now.path(), String.join(", ", now.links())));
+        .map(now ->
+            ("%s leads through a link that the guest is not known to have been started with"
+                    + " (%s), and the guest would get the file behind it. If you have made that"
+                    + " link, put the real path into the guest's definition; else put the"
+                    + " original file back, and find out who has made the link")
+                .formatted(now.path(), String.join(", ", now.links())));
   }
 
   /**

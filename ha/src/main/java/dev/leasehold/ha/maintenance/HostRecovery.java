@@ -231,10 +231,9 @@ public final class HostRecovery {
   private Optional<GuestStore> records(Path state, UUID cluster) {
     return Optional.of(machine.keyFile())
         .filter(ClusterKey::exists)
-        .map(
-            key ->
-                new GuestStore(
-                    store.guestRecords(Claim.Source.NONE), key, state, () -> Optional.of(cluster)));
+        .map(key ->
+            new GuestStore(
+                store.guestRecords(Claim.Source.NONE), key, state, () -> Optional.of(cluster)));
   }
 
   private List<String> ownNames() {

@@ -46,10 +46,9 @@ public record Retirement(Set<String> machines, List<GuestRecord> guests) {
   /** Whether all guests are stopped, so that none is left to fail over or to raise an alarm. */
   public boolean areAllStopped() {
     return guests.stream()
-        .allMatch(
-            it ->
-                !it.wantsFailover()
-                    && (it.run().end() == End.ON_PURPOSE || it.run().end().isMaintenance()));
+        .allMatch(it ->
+            !it.wantsFailover()
+                && (it.run().end() == End.ON_PURPOSE || it.run().end().isMaintenance()));
   }
 
   /**

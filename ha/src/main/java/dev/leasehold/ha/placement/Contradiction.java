@@ -64,14 +64,12 @@ public record Contradiction(Kind kind, String group, List<String> guests, int ex
       FailoverFacts before, FailoverFacts after, Optional<Subject> changed) {
     List<Contradiction> old = all(before, changed);
     return all(after, changed).stream()
-        .filter(
-            it ->
-                old.stream()
-                    .noneMatch(
-                        known ->
-                            known.kind == it.kind
-                                && known.group.equals(it.group)
-                                && known.extent >= it.extent))
+        .filter(it ->
+            old.stream()
+                .noneMatch(known ->
+                    known.kind == it.kind
+                        && known.group.equals(it.group)
+                        && known.extent >= it.extent))
         .findFirst();
   }
 
@@ -93,35 +91,32 @@ public record Contradiction(Kind kind, String group, List<String> guests, int ex
     }
     List<Contradiction> found = new ArrayList<>();
     groups(guests, it -> book.of(it).together())
-        .forEach(
-            (group, mates) -> {
-              groups(mates, it -> book.of(it).apart())
-                  .values()
-                  .forEach(
-                      both -> found.add(of(Kind.TOGETHER_AND_APART, group, both, both.size())));
-              List<String> common = new ArrayList<>(hosts);
-              mates.forEach(it -> common.retainAll(allowed.getOrDefault(it, List.of())));
-              if (common.isEmpty()) {
-                found.add(of(Kind.NO_COMMON_HOST, group, mates, mates.size()));
-              }
-              mates.forEach(it -> allowed.put(it, common));
-            });
+        .forEach((group, mates) -> {
+          groups(mates, it -> book.of(it).apart())
+              .values()
+              .forEach(both -> found.add(of(Kind.TOGETHER_AND_APART, group, both, both.size())));
+          List<String> common = new ArrayList<>(hosts);
+          mates.forEach(it -> common.retainAll(allowed.getOrDefault(it, List.of())));
+          if (common.isEmpty()) {
+            found.add(of(Kind.NO_COMMON_HOST, group, mates, mates.size()));
+          }
+          mates.forEach(it -> allowed.put(it, common));
+        });
     groups(guests, it -> book.of(it).apart())
-        .forEach(
-            (group, mates) -> {
-              Map<String, Subject> seats = new HashMap<>();
-              Set<Subject> crowd = new LinkedHashSet<>();
-              for (Subject guest : mates) {
-                Set<String> tried = new HashSet<>();
-                if (!seat(guest, allowed, seats, tried)) {
-                  crowd.add(guest);
-                  tried.stream().map(seats::get).forEach(crowd::add);
-                }
-              }
-              if (!crowd.isEmpty()) {
-                found.add(of(Kind.TOO_FEW_HOSTS, group, crowd, mates.size() - seats.size()));
-              }
-            });
+        .forEach((group, mates) -> {
+          Map<String, Subject> seats = new HashMap<>();
+          Set<Subject> crowd = new LinkedHashSet<>();
+          for (Subject guest : mates) {
+            Set<String> tried = new HashSet<>();
+            if (!seat(guest, allowed, seats, tried)) {
+              crowd.add(guest);
+              tried.stream().map(seats::get).forEach(crowd::add);
+            }
+          }
+          if (!crowd.isEmpty()) {
+            found.add(of(Kind.TOO_FEW_HOSTS, group, crowd, mates.size() - seats.size()));
+          }
+        });
     return found;
   }
 

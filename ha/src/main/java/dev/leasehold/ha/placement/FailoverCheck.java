@@ -96,10 +96,9 @@ public final class FailoverCheck {
       String verdict = verdictOn(choice);
       choice
           .obstacle()
-          .map(
-              it ->
-                  Topic.FAILOVER.warning(
-                      ProblemKind.HOST_LOSS_NOT_COVERED, guest + verdict + it.cause(), it.remedy()))
+          .map(it ->
+              Topic.FAILOVER.warning(
+                  ProblemKind.HOST_LOSS_NOT_COVERED, guest + verdict + it.cause(), it.remedy()))
           .ifPresent(problem -> findings.add(problem.with(Field.HOST, host)));
       if (choice.target().isEmpty()) {
         continue;

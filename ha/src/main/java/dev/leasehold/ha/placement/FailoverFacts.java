@@ -182,12 +182,11 @@ public record FailoverFacts(
   /** Names the live host that is starting a guest which does not run, or that was last asked to. */
   public Optional<String> hostStarting(GuestRecord guest) {
     return liveOffers().stream()
-        .filter(
-            it ->
-                guest
-                    .starter()
-                    .map(it.member()::equals)
-                    .orElse(guest.wish().equals(Optional.of(new Wish.Run(it.host())))))
+        .filter(it ->
+            guest
+                .starter()
+                .map(it.member()::equals)
+                .orElse(guest.wish().equals(Optional.of(new Wish.Run(it.host())))))
         .map(Offer::host)
         .findFirst();
   }

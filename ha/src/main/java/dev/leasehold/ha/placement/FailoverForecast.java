@@ -37,15 +37,14 @@ public final class FailoverForecast {
             .filter(GuestRecord::wantsFailover)
             .collect(Collectors.groupingBy(guest -> guest.run().machine()));
     List<Choice> all = new ArrayList<>();
-    byMachine.forEach(
-        (machine, guests) -> {
-          boolean isFenced = fencers.stream().anyMatch(host -> !host.machine().equals(machine));
-          List<GuestRecord> leaving = new ArrayList<>();
-          for (GuestRecord guest : guests) {
-            stays(guest, isFenced, facts).ifPresentOrElse(all::add, () -> leaving.add(guest));
-          }
-          all.addAll(placement.of(leaving));
-        });
+    byMachine.forEach((machine, guests) -> {
+      boolean isFenced = fencers.stream().anyMatch(host -> !host.machine().equals(machine));
+      List<GuestRecord> leaving = new ArrayList<>();
+      for (GuestRecord guest : guests) {
+        stays(guest, isFenced, facts).ifPresentOrElse(all::add, () -> leaving.add(guest));
+      }
+      all.addAll(placement.of(leaving));
+    });
     all.sort(
         Comparator.<Choice, String>comparing(choice -> choice.guest().run().host())
             .thenComparing(choice -> choice.guest().guest().name()));

@@ -57,14 +57,13 @@ public final class FailoverWarnings {
             .map(choice -> choice.guest().run().host())
             .collect(Collectors.toSet());
     return stranded.entrySet().stream()
-        .map(
-            host ->
-                ProblemKind.HOST_LOSS_NOT_COVERED
-                    .problem()
-                    .with(Field.HOST, host.getKey())
-                    .with(Field.HOLDER, Placement.listed(host.getValue()))
-                    .with(Field.VALUE, host.getValue().size())
-                    .noticeIf(!despitePauses.containsKey(host.getKey())))
+        .map(host ->
+            ProblemKind.HOST_LOSS_NOT_COVERED
+                .problem()
+                .with(Field.HOST, host.getKey())
+                .with(Field.HOLDER, Placement.listed(host.getValue()))
+                .with(Field.VALUE, host.getValue().size())
+                .noticeIf(!despitePauses.containsKey(host.getKey())))
         .map(it -> withDoubts.contains(it.get(Field.HOST)) ? it.because(IN_DOUBT) : it)
         .toList();
   }

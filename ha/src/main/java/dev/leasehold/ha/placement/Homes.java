@@ -76,9 +76,8 @@ public record Homes(FailoverFacts facts) {
     return policy
         .get()
         .pauseAt(facts.now())
-        .map(
-            _ ->
-                "failover to its home %s is paused; to end that, run there: leasehold guests --pause 0"
-                    .formatted(home));
+        .map(_ ->
+            "failover to its home %s is paused; to end that, run there: leasehold guests --pause 0"
+                .formatted(home));
   }
 }

@@ -159,10 +159,8 @@ public final class MovePlan {
   /** Returns the record of a guest's present run on this host, if it has one. */
   private Optional<GuestRecord> recordOf(Guest guest) {
     return facts.running().stream()
-        .filter(
-            it ->
-                it.uuid().equals(guest.uuid())
-                    && it.isOf(request.machine(), RunId.ofPid(guest.pid())))
+        .filter(it ->
+            it.uuid().equals(guest.uuid()) && it.isOf(request.machine(), RunId.ofPid(guest.pid())))
         .findAny();
   }
 
@@ -224,9 +222,8 @@ public final class MovePlan {
     }
     Optional<MoveCause> cause =
         failure
-            .or(
-                () ->
-                    Optional.of(Code.RESTART_REQUESTED.of()).filter(_ -> request.way() == Way.COLD))
+            .or(() ->
+                Optional.of(Code.RESTART_REQUESTED.of()).filter(_ -> request.way() == Way.COLD))
             .or(mobility::obstacleToMigration);
     return record.isPresent()
         ? withRecord(guest, mobility, cause)

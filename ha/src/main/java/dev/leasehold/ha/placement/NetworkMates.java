@@ -82,10 +82,9 @@ public record NetworkMates(List<String> networks, List<GuestRecord> guests, Stri
   /** Returns the commands that keep these guests together. */
   public String remedy() {
     return guests.stream()
-        .map(
-            it ->
-                "leasehold ha %s --together %s"
-                    .formatted(ShellWord.of(it.guest().name()), ShellWord.of(group)))
+        .map(it ->
+            "leasehold ha %s --together %s"
+                .formatted(ShellWord.of(it.guest().name()), ShellWord.of(group)))
         .collect(Collectors.joining("; ", "to keep them on one host: ", ""));
   }
 }

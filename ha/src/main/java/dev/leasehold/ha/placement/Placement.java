@@ -106,9 +106,8 @@ public final class Placement {
     this.rules = new RuleBook(facts);
     facts
         .guestsByMachine()
-        .forEach(
-            (machine, guests) ->
-                recorded.put(machine, guests.stream().mapToLong(it -> it.guest().memory()).sum()));
+        .forEach((machine, guests) ->
+            recorded.put(machine, guests.stream().mapToLong(it -> it.guest().memory()).sum()));
   }
 
   public static boolean takesGuests(Policy host, FailoverFacts facts) {

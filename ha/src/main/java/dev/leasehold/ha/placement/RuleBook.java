@@ -47,12 +47,11 @@ public final class RuleBook {
     this.apart = new TreeMap<>();
     facts
         .policies()
-        .forEach(
-            (subject, policy) -> {
-              if (policy.rules().isReserved()) {
-                PlacementRules.hostOf(subject).ifPresent(reserved::add);
-              }
-            });
+        .forEach((subject, policy) -> {
+          if (policy.rules().isReserved()) {
+            PlacementRules.hostOf(subject).ifPresent(reserved::add);
+          }
+        });
     for (GuestRecord guest : facts.records()) {
       PlacementRules own = facts.policyOf(guest).rules();
       rules.put(guest.uuid(), own);

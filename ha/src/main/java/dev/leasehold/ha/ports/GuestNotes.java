@@ -50,11 +50,9 @@ public record GuestNotes(Records lasting, Records untilBoot) {
     Map<UUID, GuestNote> stored = Map.copyOf(notes);
     definitions
         .autostarts()
-        .forEach(
-            (guest, due) ->
-                notes.put(
-                    guest,
-                    stored.getOrDefault(guest, GuestNote.NONE).withAutostart(Optional.of(due))));
+        .forEach((guest, due) ->
+            notes.put(
+                guest, stored.getOrDefault(guest, GuestNote.NONE).withAutostart(Optional.of(due))));
     try {
       for (Map.Entry<UUID, GuestNote> note : notes.entrySet()) {
         write(note.getKey(), stored.getOrDefault(note.getKey(), GuestNote.NONE), note.getValue());

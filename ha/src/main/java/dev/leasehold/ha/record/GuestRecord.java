@@ -518,17 +518,16 @@ public record GuestRecord(
    * field has got its state together with the end of the run, unless a file could not be copied.
    */
   public FirmwareVersion firmwareVersion() {
-    return firmware.orElseGet(
-        () ->
-            new FirmwareVersion(
-                run.machine(),
-                run.host(),
-                run.member(),
-                run.id(),
-                run.disksSince(),
-                run.disksSince(),
-                Map.of(),
-                run.end() != End.NONE && guest.hostBinding().isEmpty()));
+    return firmware.orElseGet(() ->
+        new FirmwareVersion(
+            run.machine(),
+            run.host(),
+            run.member(),
+            run.id(),
+            run.disksSince(),
+            run.disksSince(),
+            Map.of(),
+            run.end() != End.NONE && guest.hostBinding().isEmpty()));
   }
 
   /**
@@ -647,11 +646,9 @@ public record GuestRecord(
     return Optional.of(local)
         .filter(newest::isOlder)
         .flatMap(it -> newest.hardware().differenceFrom(it.hardware()))
-        .map(
-            difference ->
-                "the definition of guest %s on this host is OLDER than the cluster's: the guest last ran on host %s, and now %s; %s"
-                    .formatted(
-                        local.name(), run.host(), difference, outdatedAdvice("that hardware")));
+        .map(difference ->
+            "the definition of guest %s on this host is OLDER than the cluster's: the guest last ran on host %s, and now %s; %s"
+                .formatted(local.name(), run.host(), difference, outdatedAdvice("that hardware")));
   }
 
   /**

@@ -382,12 +382,11 @@ public final class GuestStore implements GuestRecords {
     Map<UUID, Names> guests = namesIn(all);
     Map<String, Object> stamps = new TreeMap<>();
     listedGuests.keySet().forEach(guest -> stamps.put(guest.toString(), "missing"));
-    guests.forEach(
-        (guest, names) -> {
-          StringBuilder stamp = new StringBuilder();
-          names.all().forEach(it -> stamp.append(it.id()).append(all.get(it.text())));
-          stamps.put(guest.toString(), stamp.toString());
-        });
+    guests.forEach((guest, names) -> {
+      StringBuilder stamp = new StringBuilder();
+      names.all().forEach(it -> stamp.append(it.id()).append(all.get(it.text())));
+      stamps.put(guest.toString(), stamp.toString());
+    });
     listedGuests = guests;
     return stamps;
   }
@@ -451,17 +450,16 @@ public final class GuestStore implements GuestRecords {
     Map<UUID, Names> names = guests.refused().isEmpty() ? Map.of() : namesIn(listed.stamps());
     guests
         .refused()
-        .forEach(
-            (uuid, cause) -> {
-              UUID guest = UUID.fromString(uuid);
-              List<String> files = names.getOrDefault(guest, Names.NONE).decisive();
-              List<String> keys = foreignKeysOf(files, own);
-              if (!keys.isEmpty()) {
-                foreign.add(keys.getFirst());
-              } else if (!files.isEmpty() && refused.size() < MAX_REFUSED) {
-                refused.add(new RefusedFile(directory.describe(files.getFirst()), cause));
-              }
-            });
+        .forEach((uuid, cause) -> {
+          UUID guest = UUID.fromString(uuid);
+          List<String> files = names.getOrDefault(guest, Names.NONE).decisive();
+          List<String> keys = foreignKeysOf(files, own);
+          if (!keys.isEmpty()) {
+            foreign.add(keys.getFirst());
+          } else if (!files.isEmpty() && refused.size() < MAX_REFUSED) {
+            refused.add(new RefusedFile(directory.describe(files.getFirst()), cause));
+          }
+        });
     Contents<Offer> offers = hosts();
     for (String offer : offers.refused().keySet()) {
       foreignKeysOf(List.of(offer), own).stream().limit(1).forEach(foreign::add);

@@ -114,11 +114,10 @@ public record HostCpu(
         .putItems(
             "cpu",
             versions.stream()
-                .map(
-                    it ->
-                        new Fields()
-                            .put("since", it.sinceTicks())
-                            .put("features", String.join(" ", it.features())))
+                .map(it ->
+                    new Fields()
+                        .put("since", it.sinceTicks())
+                        .put("features", String.join(" ", it.features())))
                 .toList());
   }
 

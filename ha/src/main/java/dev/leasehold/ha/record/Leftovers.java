@@ -70,9 +70,8 @@ public record Leftovers(Optional<Instant> present, Map<String, Instant> byMachin
   void putInto(Fields fields) {
     List<Fields> items = new ArrayList<>();
     new TreeMap<>(byMachine)
-        .forEach(
-            (machine, written) ->
-                items.add(new Fields().put("machine", machine).put("written", written)));
+        .forEach((machine, written) ->
+            items.add(new Fields().put("machine", machine).put("written", written)));
     fields.putAll("file_written", present.stream().toList()).putItems("leftover", items);
   }
 

@@ -74,12 +74,11 @@ public record MemoryCapacity(long total, long memory, List<HugePages> hugePages,
     }
     return guestPages
         .filter(pages -> pages.count() > free(pages.sizeKiB()))
-        .map(
-            pages ->
-                new FailoverObstacle(
-                    "it needs %d huge pages of %d KiB, and %d are left"
-                        .formatted(pages.count(), pages.sizeKiB(), free(pages.sizeKiB())),
-                    "reserve more huge pages on that host"));
+        .map(pages ->
+            new FailoverObstacle(
+                "it needs %d huge pages of %d KiB, and %d are left"
+                    .formatted(pages.count(), pages.sizeKiB(), free(pages.sizeKiB())),
+                "reserve more huge pages on that host"));
   }
 
   private long free(long sizeKiB) {

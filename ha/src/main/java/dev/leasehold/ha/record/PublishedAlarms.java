@@ -225,10 +225,9 @@ public record PublishedAlarms(
         .filter(it -> it.text().equals(kind))
         .map(it -> new Problem(it, severity, fields))
         .findFirst()
-        .orElseGet(
-            () ->
-                new Problem(ProblemKind.OTHER, severity, fields)
-                    .because("it has the problem " + kind + "; run \"leasehold status\" there"));
+        .orElseGet(() ->
+            new Problem(ProblemKind.OTHER, severity, fields)
+                .because("it has the problem " + kind + "; run \"leasehold status\" there"));
   }
 
   void putInto(Fields offer) {

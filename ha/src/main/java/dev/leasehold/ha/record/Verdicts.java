@@ -303,22 +303,20 @@ public final class Verdicts {
 
   private static List<Fields> itemsOf(Map<Long, FailoverObstacle> obstacles) {
     Map<FailoverObstacle, List<Long>> guests = new LinkedHashMap<>();
-    obstacles.forEach(
-        (guest, obstacle) -> {
-          boolean isWorded = guests.containsKey(obstacle) || guests.size() < MAX_OBSTACLES;
-          FailoverObstacle unlisted =
-              obstacle.isDoubt() ? UNLISTED_OBSTACLE.asDoubt() : UNLISTED_OBSTACLE;
-          guests.computeIfAbsent(isWorded ? obstacle : unlisted, _ -> new ArrayList<>()).add(guest);
-        });
+    obstacles.forEach((guest, obstacle) -> {
+      boolean isWorded = guests.containsKey(obstacle) || guests.size() < MAX_OBSTACLES;
+      FailoverObstacle unlisted =
+          obstacle.isDoubt() ? UNLISTED_OBSTACLE.asDoubt() : UNLISTED_OBSTACLE;
+      guests.computeIfAbsent(isWorded ? obstacle : unlisted, _ -> new ArrayList<>()).add(guest);
+    });
     List<Fields> found = new ArrayList<>();
-    guests.forEach(
-        (obstacle, all) ->
-            found.add(
-                new Fields()
-                    .put("cause", shortened(obstacle.cause()))
-                    .put("remedy", shortened(obstacle.remedy()))
-                    .putAll("doubt", obstacle.isDoubt() ? List.of(true) : List.of())
-                    .put("guests", encode(all.stream().mapToLong(Long::longValue).toArray()))));
+    guests.forEach((obstacle, all) ->
+        found.add(
+            new Fields()
+                .put("cause", shortened(obstacle.cause()))
+                .put("remedy", shortened(obstacle.remedy()))
+                .putAll("doubt", obstacle.isDoubt() ? List.of(true) : List.of())
+                .put("guests", encode(all.stream().mapToLong(Long::longValue).toArray()))));
     return found;
   }
 

@@ -166,11 +166,10 @@ public final class DefinitionRecorder {
     return snapshot.facts().records().stream()
         .filter(it -> it.isListed() && it.guest().name().equals(defined.name()))
         .filter(it -> !it.uuid().equals(ledger.uuid()))
-        .anyMatch(
-            it ->
-                it.hasRun()
-                    || (it.uuid().compareTo(ledger.uuid()) < 0
-                        && it.guest().disks().equals(defined.disks())));
+        .anyMatch(it ->
+            it.hasRun()
+                || (it.uuid().compareTo(ledger.uuid()) < 0
+                    && it.guest().disks().equals(defined.disks())));
   }
 
   /** Whether a record has this very definition, so that at most its storage is away. */

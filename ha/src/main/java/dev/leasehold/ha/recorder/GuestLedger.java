@@ -168,11 +168,10 @@ public final class GuestLedger {
 
   /** Amends a record and keeps its archive; returns false if the stored record is another one. */
   public boolean replace(GuestRecord before, GuestRecord after) throws IOException {
-    return exclusively(
-        () -> {
-          Optional<RecordWithArchive> kept = readKept().filter(it -> it.record().equals(before));
-          return kept.isPresent() && amend(before, after, kept.get().archive());
-        });
+    return exclusively(() -> {
+      Optional<RecordWithArchive> kept = readKept().filter(it -> it.record().equals(before));
+      return kept.isPresent() && amend(before, after, kept.get().archive());
+    });
   }
 
   /** Notes whether the guest's newest archive has a parked list of snapshots. */

@@ -237,11 +237,10 @@ public final class RunRecorder {
    */
   private void recordWishAlone(Outline outline) {
     Optional<Compared> last =
-        compared.filter(
-            it ->
-                !it.hasFailed()
-                    && !it.outline().equals(outline)
-                    && it.outline().with(outline.wish()).equals(outline));
+        compared.filter(it ->
+            !it.hasFailed()
+                && !it.outline().equals(outline)
+                && it.outline().with(outline.wish()).equals(outline));
     if (last.isEmpty() || written.isEmpty() || !written.equals(last.get().record())) {
       return;
     }
@@ -273,26 +272,25 @@ public final class RunRecorder {
   private Optional<GuestRecord> keep(
       Guest guest, Optional<String> newDisk, Consumer<GuestProcess> beforeUpdate)
       throws IOException {
-    return ledger.exclusively(
-        () -> {
-          for (int updates = 0; updates < MAX_UPDATES; updates++) {
-            // The record is read before the leases are checked. A process that has lost them thus
-            // cannot build on its successor's record, and never gets a higher epoch than that.
-            Optional<GuestRecord> stored = ledger.read();
-            Optional<GuestProcess> process = ports.processes().find(guest);
-            Optional<Member> me = ports.cluster().member();
-            if (process.isEmpty() || me.isEmpty() || detectCopy(guest, process.get(), stored)) {
-              return stored;
-            }
-            beforeUpdate.accept(process.get());
-            Update update = new Update(guest, process.get(), me.get(), stored, newDisk);
-            Optional<GuestRecord> after = update.make();
-            if (!update.isOvertaken) {
-              return after;
-            }
-          }
-          throw new IOException("somebody else changes its record all the time");
-        });
+    return ledger.exclusively(() -> {
+      for (int updates = 0; updates < MAX_UPDATES; updates++) {
+        // The record is read before the leases are checked. A process that has lost them thus
+        // cannot build on its successor's record, and never gets a higher epoch than that.
+        Optional<GuestRecord> stored = ledger.read();
+        Optional<GuestProcess> process = ports.processes().find(guest);
+        Optional<Member> me = ports.cluster().member();
+        if (process.isEmpty() || me.isEmpty() || detectCopy(guest, process.get(), stored)) {
+          return stored;
+        }
+        beforeUpdate.accept(process.get());
+        Update update = new Update(guest, process.get(), me.get(), stored, newDisk);
+        Optional<GuestRecord> after = update.make();
+        if (!update.isOvertaken) {
+          return after;
+        }
+      }
+      throw new IOException("somebody else changes its record all the time");
+    });
   }
 
   /**
@@ -541,10 +539,8 @@ public final class RunRecorder {
           process.isStarting()
               && !process.migrates()
               && stored
-                  .filter(
-                      it ->
-                          it.run().end() == End.DRAINED
-                              || it.wish().orElse(null) instanceof Wish.Run)
+                  .filter(it ->
+                      it.run().end() == End.DRAINED || it.wish().orElse(null) instanceof Wish.Run)
                   .isPresent();
       return isWishedStart
           ? Optional.of(new Wish.Run(ports.hostName()))
@@ -579,18 +575,17 @@ public final class RunRecorder {
               .isPresent();
       return ownVersion()
           .filter(_ -> isUnchanged)
-          .or(
-              () ->
-                  Optional.of(
-                      new FirmwareVersion(
-                          ports.machine(),
-                          ports.hostName(),
-                          me,
-                          process.id(),
-                          ownVersion().map(FirmwareVersion::since).orElse(packed.at()),
-                          packed.at(),
-                          packed.firmware(),
-                          false)));
+          .or(() ->
+              Optional.of(
+                  new FirmwareVersion(
+                      ports.machine(),
+                      ports.hostName(),
+                      me,
+                      process.id(),
+                      ownVersion().map(FirmwareVersion::since).orElse(packed.at()),
+                      packed.at(),
+                      packed.firmware(),
+                      false)));
     }
 
     /**
@@ -694,9 +689,8 @@ public final class RunRecorder {
       }
       if (ledger
           .read()
-          .map(
-              it ->
-                  it.isOf(ports.machine(), ports.processes().idOf(guest)) || it.hasRestartAttempt())
+          .map(it ->
+              it.isOf(ports.machine(), ports.processes().idOf(guest)) || it.hasRestartAttempt())
           .orElse(true)) {
         store.remove(guest.uuid());
       }

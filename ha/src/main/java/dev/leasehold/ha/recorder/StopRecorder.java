@@ -441,17 +441,16 @@ public final class StopRecorder {
       version =
           later
               .filter(it -> ending.orElseThrow().run().isWriter(host.name(), it))
-              .map(
-                  it ->
-                      new FirmwareVersion(
-                          host.machine(),
-                          host.name(),
-                          ports.cluster().member().orElse(recorded.member()),
-                          RunId.of(it),
-                          it.since(),
-                          it.since(),
-                          Map.of(),
-                          false));
+              .map(it ->
+                  new FirmwareVersion(
+                      host.machine(),
+                      host.name(),
+                      ports.cluster().member().orElse(recorded.member()),
+                      RunId.of(it),
+                      it.since(),
+                      it.since(),
+                      Map.of(),
+                      false));
     }
     return version
         .filter(it -> it.machine().equals(host.machine()))

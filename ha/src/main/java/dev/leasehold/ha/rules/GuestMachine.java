@@ -169,11 +169,10 @@ public record GuestMachine(GuestView view) {
     Optional<GuestRecord> restartable =
         process
             .written()
-            .filter(
-                it ->
-                    it.guest().wantsRestart()
-                        && it.isConsistent()
-                        && it.guest().unfitReason().isEmpty());
+            .filter(it ->
+                it.guest().wantsRestart()
+                    && it.isConsistent()
+                    && it.guest().unfitReason().isEmpty());
     return restartable.isPresent()
         && !process.hasLeases()
         && !process.isSuspended()

@@ -240,11 +240,10 @@ public record GuestView(
     return progress
         .last()
         .flatMap(Decision::downtime)
-        .filter(
-            it ->
-                it.lost().isPresent()
-                    ? lost.filter(it.lost().get()::isSameRun).isPresent()
-                    : lost.isEmpty())
+        .filter(it ->
+            it.lost().isPresent()
+                ? lost.filter(it.lost().get()::isSameRun).isPresent()
+                : lost.isEmpty())
         .orElseGet(() -> new Downtime(lost, now, now, Optional.empty(), Optional.empty(), false));
   }
 }

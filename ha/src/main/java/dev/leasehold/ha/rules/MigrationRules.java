@@ -27,11 +27,10 @@ record MigrationRules(Course course) {
       case PREPARING -> course.work(this::afterPreparation);
       case ANNOUNCING -> announce();
       case FORGETTING_SNAPSHOTS ->
-          course.work(
-              result ->
-                  result instanceof StageResult.Done
-                      ? course.enter(Stage.MIGRATING)
-                      : afterFailure(result, Stage.GIVING_UP));
+          course.work(result ->
+              result instanceof StageResult.Done
+                  ? course.enter(Stage.MIGRATING)
+                  : afterFailure(result, Stage.GIVING_UP));
       case MIGRATING ->
           course.work(
               isCalledOff(),

@@ -98,10 +98,9 @@ public final class RecordedLeases {
    */
   public static boolean follow(GuestRecord begun, List<RecordedLease> granted) {
     return granted.stream()
-        .allMatch(
-            lease ->
-                begun.leases().stream()
-                    .filter(before -> before.name().equals(lease.name()))
-                    .allMatch(before -> lease.lver() == before.lver() + 1));
+        .allMatch(lease ->
+            begun.leases().stream()
+                .filter(before -> before.name().equals(lease.name()))
+                .allMatch(before -> lease.lver() == before.lver() + 1));
   }
 }

@@ -150,10 +150,8 @@ record MoveCompletion(Errand errand) {
     }
     return stateOn(host)
         .map(it -> it == DomainState.RUNNING)
-        .orElseGet(
-            () ->
-                errand.work().isOver(recordedAt, SETTLED)
-                    && errand.work().offerOf(host).isPresent());
+        .orElseGet(() ->
+            errand.work().isOver(recordedAt, SETTLED) && errand.work().offerOf(host).isPresent());
   }
 
   private String checkpointsFile() {

@@ -242,11 +242,10 @@ public record MovePlanner(
     for (Order move : neighbours.moves()) {
       boolean isOpen = move.stage() != Stage.ENDED;
       move.attempt()
-          .filter(
-              it ->
-                  it.fate() == Attempt.Fate.ARRIVED
-                      ? !it.before().isRecorded() && (isOpen || isOfThisRequest(move))
-                      : isOpen)
+          .filter(it ->
+              it.fate() == Attempt.Fate.ARRIVED
+                  ? !it.before().isRecorded() && (isOpen || isOfThisRequest(move))
+                  : isOpen)
           .ifPresent(it -> promised.merge(it.host(), it.before().memory(), Long::sum));
     }
     return promised;

@@ -140,11 +140,10 @@ final class OverrideCheck {
         .facts()
         .offerOf(run.machine())
         .map(GuestStore.Offer::member)
-        .filter(
-            now ->
-                now.hostId() == run.member().hostId()
-                    ? now.generation() > run.member().generation()
-                    : liveness(now) == Liveness.ALIVE)
+        .filter(now ->
+            now.hostId() == run.member().hostId()
+                ? now.generation() > run.member().generation()
+                : liveness(now) == Liveness.ALIVE)
         .isPresent();
   }
 

@@ -48,13 +48,12 @@ record PlacedFirmware(UUID guest, FirmwareFiles files, FirmwareNotes notes, List
   List<String> keepBeforeReplacing(Set<FirmwareKind> replaced) {
     return copies.stream()
         .filter(it -> replaced.contains(it.kind()))
-        .map(
-            it ->
-                "it gets its newest %s, and the file that somebody had placed at %s is kept as %s"
-                    .formatted(
-                        it.kind().displayName(),
-                        it.path(),
-                        notes.keepCopy(guest, it).orElse(it.path() + ".replaced-TIME")))
+        .map(it ->
+            "it gets its newest %s, and the file that somebody had placed at %s is kept as %s"
+                .formatted(
+                    it.kind().displayName(),
+                    it.path(),
+                    notes.keepCopy(guest, it).orElse(it.path() + ".replaced-TIME")))
         .toList();
   }
 
@@ -98,14 +97,13 @@ record PlacedFirmware(UUID guest, FirmwareFiles files, FirmwareNotes notes, List
     return copies.stream()
         .filter(it -> it.kind() == FirmwareKind.UEFI_VARIABLES && !it.isShared())
         .findFirst()
-        .map(
-            it ->
-                "the migration of guest %s would overwrite the %s that somebody has placed on host %s; to keep that file aside, run there: mv %s %s"
-                    .formatted(
-                        name,
-                        it.kind().displayName(),
-                        host,
-                        ShellWord.of(it.path()),
-                        ShellWord.of(it.path() + ".placed")));
+        .map(it ->
+            "the migration of guest %s would overwrite the %s that somebody has placed on host %s; to keep that file aside, run there: mv %s %s"
+                .formatted(
+                    name,
+                    it.kind().displayName(),
+                    host,
+                    ShellWord.of(it.path()),
+                    ShellWord.of(it.path() + ".placed")));
   }
 }

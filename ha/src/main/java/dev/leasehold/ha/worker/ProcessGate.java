@@ -158,10 +158,9 @@ public final class ProcessGate {
       refuseFor(
           new MemoryCapacity(controller.room(), List.of())
               .lacks(process.memory(), Optional.empty())
-              .map(
-                  it ->
-                      "host %s has no room for guest %s: %s"
-                          .formatted(ports.hostName(), guest.name(), it.cause())));
+              .map(it ->
+                  "host %s has no room for guest %s: %s"
+                      .formatted(ports.hostName(), guest.name(), it.cause())));
     }
   }
 
@@ -529,9 +528,8 @@ public final class ProcessGate {
     Optional<FirmwareVersion> version =
         record
             .map(GuestRecord::firmwareVersion)
-            .map(
-                it ->
-                    it.machine().equals(ports.machine()) ? StopRecorder.untilExit(it, ending) : it);
+            .map(it ->
+                it.machine().equals(ports.machine()) ? StopRecorder.untilExit(it, ending) : it);
     boolean mayBeRecorded =
         record
             .flatMap(it -> cluster.snapshot().map(hosts -> hosts.mayRecordFirmware(it)))

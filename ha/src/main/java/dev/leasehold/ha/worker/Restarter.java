@@ -226,10 +226,8 @@ public final class Restarter {
             .toList();
     return !others.isEmpty()
         && others.stream()
-            .filter(
-                it ->
-                    hosts.liveness(it.member()) == Liveness.ALIVE
-                        || it.at().isAfter(ports.booted()))
+            .filter(it ->
+                hosts.liveness(it.member()) == Liveness.ALIVE || it.at().isAfter(ports.booted()))
             .flatMap(it -> ports.cluster().uptime(it.member()).stream())
             .allMatch(uptime -> uptime.compareTo(sinceStart) < 0);
   }

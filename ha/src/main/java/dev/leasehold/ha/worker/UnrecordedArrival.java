@@ -53,9 +53,8 @@ record UnrecordedArrival(Run run, List<RecordedLease> leases) {
     private List<HolderNote> notesOf(Run run, boolean isOwn) {
       return notes.stream()
           .filter(it -> it.hostId() == run.member().hostId() && it.lver() > lease.lver())
-          .filter(
-              it ->
-                  isOwn == (it.generation() == run.member().generation() && it.pid() == run.pid()))
+          .filter(it ->
+              isOwn == (it.generation() == run.member().generation() && it.pid() == run.pid()))
           .toList();
     }
   }
@@ -76,9 +75,8 @@ record UnrecordedArrival(Run run, List<RecordedLease> leases) {
         .max(
             Comparator.comparingLong((Run run) -> progressOf(run, traces))
                 .thenComparing(Run::since))
-        .map(
-            run ->
-                new UnrecordedArrival(run, traces.stream().map(it -> it.asHeldBy(run)).toList()));
+        .map(run ->
+            new UnrecordedArrival(run, traces.stream().map(it -> it.asHeldBy(run)).toList()));
   }
 
   /** Returns by how many versions a process has gone beyond the recorded run. */

@@ -114,11 +114,10 @@ class RestartDefinitionsTest {
   private void recordTheCdAsLocal() {
     List<DiskIdentity> identities =
         kept.record().guest().identities().stream()
-            .map(
-                it ->
-                    it.type().equals(DiskIdentity.MEDIUM)
-                        ? new DiskIdentity(it.path(), it.type(), it.id(), 0, false)
-                        : it)
+            .map(it ->
+                it.type().equals(DiskIdentity.MEDIUM)
+                    ? new DiskIdentity(it.path(), it.type(), it.id(), 0, false)
+                    : it)
             .toList();
     kept =
         new GuestStore.RecordWithArchive(

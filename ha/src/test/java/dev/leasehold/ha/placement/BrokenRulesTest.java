@@ -68,11 +68,10 @@ class BrokenRulesTest {
 
   private static List<String> describe(SampleSite site) {
     return BrokenRules.of(site.facts()).stream()
-        .map(
-            it ->
-                it.needsAttention()
-                    ? it.get(Field.GUEST) + " to " + it.get(Field.VALUE)
-                    : "notice of " + it.get(Field.GUEST))
+        .map(it ->
+            it.needsAttention()
+                ? it.get(Field.GUEST) + " to " + it.get(Field.VALUE)
+                : "notice of " + it.get(Field.GUEST))
         .toList();
   }
 }

@@ -76,15 +76,14 @@ class MovePlanTest {
     List<StartVerdict> verdicts =
         records.stream()
             .filter(_ -> hasChecked)
-            .map(
-                it ->
-                    StartVerdict.on(it, Optional.of(doubt).filter(_ -> doubting.contains(host)))
-                        .withDeadLink(Optional.of("br0").filter(_ -> unplugged.contains(host)))
-                        .withLiveObstacle(
-                            onlyCold.contains(it.guest().name() + ">kvm" + host)
-                                ? Optional.of(FailoverObstacle.of("its CPU lacks avx2"))
-                                : Optional.empty())
-                        .ejecting(lackingCd.contains(it.guest().name() + ">kvm" + host)))
+            .map(it ->
+                StartVerdict.on(it, Optional.of(doubt).filter(_ -> doubting.contains(host)))
+                    .withDeadLink(Optional.of("br0").filter(_ -> unplugged.contains(host)))
+                    .withLiveObstacle(
+                        onlyCold.contains(it.guest().name() + ">kvm" + host)
+                            ? Optional.of(FailoverObstacle.of("its CPU lacks avx2"))
+                            : Optional.empty())
+                    .ejecting(lackingCd.contains(it.guest().name() + ">kvm" + host)))
             .toList();
     MemoryCapacity room = new MemoryCapacity(total, total - committed, List.of());
     return SampleOffers.of(

@@ -21,9 +21,8 @@ public final class SampleNotes {
   /** Reads all notes, and fails if one is damaged. */
   public static Map<UUID, GuestNote> readBelow(Path directory) throws IOException {
     return below(directory)
-        .readAll(
-            warning -> {
-              throw new AssertionError(warning);
-            });
+        .readAll(warning -> {
+          throw new AssertionError(warning);
+        });
   }
 }

@@ -42,13 +42,11 @@ public final class SampleOffers {
       int host, long room, Collection<GuestRecord> checked, Map<String, String> obstacles) {
     List<StartVerdict> verdicts =
         checked.stream()
-            .map(
-                guest ->
-                    StartVerdict.on(
-                        guest,
-                        Optional.ofNullable(obstacles.get(guest.guest().name()))
-                            .map(
-                                cause -> new FailoverObstacle(cause, "", cause.equals(NO_BRIDGE)))))
+            .map(guest ->
+                StartVerdict.on(
+                    guest,
+                    Optional.ofNullable(obstacles.get(guest.guest().name()))
+                        .map(cause -> new FailoverObstacle(cause, "", cause.equals(NO_BRIDGE)))))
             .toList();
     return of(host, new MemoryCapacity(room, List.of()), false, Verdicts.of(verdicts));
   }

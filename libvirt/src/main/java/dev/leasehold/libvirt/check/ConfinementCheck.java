@@ -49,11 +49,9 @@ public final class ConfinementCheck {
     }
     List<String> free =
         RunningGuest.allWriters(root.resolve("run/libvirt/qemu")).stream()
-            .filter(
-                it ->
-                    isFree(
-                        ProcFile.textOrEmpty(
-                            root.resolve("proc/%d/attr/current".formatted(it.pid())))))
+            .filter(it ->
+                isFree(
+                    ProcFile.textOrEmpty(root.resolve("proc/%d/attr/current".formatted(it.pid())))))
             .map(RunningGuest::name)
             .toList();
     return free.isEmpty()

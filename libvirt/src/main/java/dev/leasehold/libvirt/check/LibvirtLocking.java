@@ -103,13 +103,12 @@ record LibvirtLocking(Path etc, Path root) {
   Optional<Problem> fault(boolean autoDiskLeases, boolean requiresLease) {
     return read(QEMU_CONF)
         .map(qemu -> qemu.text("lock_manager").orElse(""))
-        .flatMap(
-            manager ->
-                switch (manager) {
-                  case "lockd" -> faultOfLockd(autoDiskLeases, requiresLease);
-                  case "sanlock" -> autoDiskLeases ? faultOfPlugin() : Optional.empty();
-                  default -> Optional.of(noLockManager(manager));
-                })
+        .flatMap(manager ->
+            switch (manager) {
+              case "lockd" -> faultOfLockd(autoDiskLeases, requiresLease);
+              case "sanlock" -> autoDiskLeases ? faultOfPlugin() : Optional.empty();
+              default -> Optional.of(noLockManager(manager));
+            })
         .or(() -> withoutLockDriver("libvirtd"))
         .or(() -> withoutLockDriver("virtqemud"))
         .filter(_ -> hasQemuDriver()); // This comes last, because it lists a directory.
@@ -158,12 +157,11 @@ record LibvirtLocking(Path etc, Path root) {
     }
     return ofProcess(daemon, "maps")
         .filter(maps -> maps.contains(QEMU_DRIVER) && !maps.contains("/lock-driver/"))
-        .map(
-            _ ->
-                Topic.LIBVIRT.unsafe(
-                    ProblemKind.LIBVIRT_UNPROTECTED,
-                    daemon + " was started without a lock_manager, and asks for no leases",
-                    "restart it, while guests keep running: systemctl restart " + daemon));
+        .map(_ ->
+            Topic.LIBVIRT.unsafe(
+                ProblemKind.LIBVIRT_UNPROTECTED,
+                daemon + " was started without a lock_manager, and asks for no leases",
+                "restart it, while guests keep running: systemctl restart " + daemon));
   }
 
   /** Compares the ctime, because a copy that is put back may keep its old modification time. */

@@ -34,13 +34,12 @@ public final class LocalDirectoriesCheck {
     for (String directory : config.localDirectories()) {
       localDisks(host, config)
           .exposure(directory)
-          .ifPresent(
-              why ->
-                  findings.add(
-                      Topic.CONFIGURATION.warning(
-                          "local_directories names %s, which is %s: its disks are still leased for all hosts"
-                              .formatted(directory, why),
-                          "remove that directory from local_directories")));
+          .ifPresent(why ->
+              findings.add(
+                  Topic.CONFIGURATION.warning(
+                      "local_directories names %s, which is %s: its disks are still leased for all hosts"
+                          .formatted(directory, why),
+                      "remove that directory from local_directories")));
     }
     List<String> missing = unnamed(host, config, leaseDirectory, images(host));
     if (!missing.isEmpty()) {

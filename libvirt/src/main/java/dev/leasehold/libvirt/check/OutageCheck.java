@@ -129,12 +129,11 @@ public final class OutageCheck {
     return programs.run("dmsetup", "table", "--target", "multipath").orElse(List.of()).stream()
         .filter(line -> line.contains(": ") && line.contains(" multipath "))
         .filter(line -> !line.contains(" queue_if_no_path "))
-        .<CheckResult>map(
-            line ->
-                Topic.OUTAGE.warning(
-                    "the multipath device %s does not queue while it has no path, so an outage gives I/O errors"
-                        .formatted(line.substring(0, line.indexOf(": "))),
-                    "if guests have disks there, set no_path_retry to queue in multipath.conf"))
+        .<CheckResult>map(line ->
+            Topic.OUTAGE.warning(
+                "the multipath device %s does not queue while it has no path, so an outage gives I/O errors"
+                    .formatted(line.substring(0, line.indexOf(": "))),
+                "if guests have disks there, set no_path_retry to queue in multipath.conf"))
         .toList();
   }
 }

@@ -82,24 +82,22 @@ public final class SecretsCheck {
       }
     }
     return faults.stream()
-        .map(
-            fault ->
-                Topic.PERMISSIONS.warning(
-                    fault + ", so libvirt would not refuse an image whose header names a secret",
-                    "run: /usr/lib/leasehold/hide-secrets"))
+        .map(fault ->
+            Topic.PERMISSIONS.warning(
+                fault + ", so libvirt would not refuse an image whose header names a secret",
+                "run: /usr/lib/leasehold/hide-secrets"))
         .toList();
   }
 
   private static Stream<Problem> of(ConfigFiles files, Key key, Optional<String> command) {
     return command.filter(SECRET.asPredicate()).stream()
-        .map(
-            _ ->
-                Topic.PERMISSIONS.warning(
-                    "%s (%s) seems to have a password or a secret URL, which local users can read"
-                        .formatted(key.text(), files.place(key).orElse("")),
-                    "change the secret, put it into a file of mode 600, and give the program that"
-                        + " file, as with \"curl -K FILE\" or \"--password-script\"; keep the"
-                        + " command in "
-                        + key.file()));
+        .map(_ ->
+            Topic.PERMISSIONS.warning(
+                "%s (%s) seems to have a password or a secret URL, which local users can read"
+                    .formatted(key.text(), files.place(key).orElse("")),
+                "change the secret, put it into a file of mode 600, and give the program that"
+                    + " file, as with \"curl -K FILE\" or \"--password-script\"; keep the"
+                    + " command in "
+                    + key.file()));
   }
 }

@@ -78,17 +78,16 @@ public final class SwitchCheck {
         .filter(mount -> NETWORK_FILE_SYSTEM.matcher(mount.type()).matches())
         .filter(_ -> isolation.compareTo(QUICK_REBOOT) < 0)
         .flatMap(mount -> onlyCard(root, mount, peers, programs))
-        .map(
-            card ->
-                Topic.OUTAGE.warning(
-                    "this host reaches both the storage and the other hosts only through %s, so a reboot of the switch would stop its guests"
-                        .formatted(card),
-                    "to keep them for %d minutes, run \"leasehold settings isolation_tolerance %d\"; a failover without fencing then takes %d s instead of %d s"
-                        .formatted(
-                            ADVISED.toMinutes(),
-                            ADVISED.toSeconds(),
-                            OutageSettings.failoverTime(ADVISED, advised).toSeconds(),
-                            OutageSettings.failoverTime(isolation, timing).toSeconds())));
+        .map(card ->
+            Topic.OUTAGE.warning(
+                "this host reaches both the storage and the other hosts only through %s, so a reboot of the switch would stop its guests"
+                    .formatted(card),
+                "to keep them for %d minutes, run \"leasehold settings isolation_tolerance %d\"; a failover without fencing then takes %d s instead of %d s"
+                    .formatted(
+                        ADVISED.toMinutes(),
+                        ADVISED.toSeconds(),
+                        OutageSettings.failoverTime(ADVISED, advised).toSeconds(),
+                        OutageSettings.failoverTime(isolation, timing).toSeconds())));
   }
 
   private static Optional<String> onlyCard(

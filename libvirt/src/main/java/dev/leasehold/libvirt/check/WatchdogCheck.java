@@ -117,14 +117,13 @@ final class WatchdogCheck {
   static Optional<CheckResult> rivalryWithSystemd(WatchdogUsers users, SystemProgram programs) {
     return WatchdogUsers.deviceOfSystemd(programs)
         .filter(users.ofGuard()::contains)
-        .map(
-            path ->
-                Topic.WATCHDOG.unsafe(
-                    "systemd waits for the watchdog device "
-                        + path
-                        + ", and would feed it when a reset is due"
-                        + WITHOUT,
-                    "set RuntimeWatchdogSec=0 in systemd's system.conf, and run: systemctl"
-                        + " daemon-reload"));
+        .map(path ->
+            Topic.WATCHDOG.unsafe(
+                "systemd waits for the watchdog device "
+                    + path
+                    + ", and would feed it when a reset is due"
+                    + WITHOUT,
+                "set RuntimeWatchdogSec=0 in systemd's system.conf, and run: systemctl"
+                    + " daemon-reload"));
   }
 }

@@ -63,10 +63,9 @@ public record Bitmap(String node, String name, boolean isInconsistent) {
   /** Returns the QMP command that removes these bitmaps in one transaction. */
   static String removalOf(List<Bitmap> bitmaps) {
     return bitmaps.stream()
-        .map(
-            it ->
-                "{\"type\":\"block-dirty-bitmap-remove\",\"data\":{\"node\":\"%s\",\"name\":\"%s\"}}"
-                    .formatted(escaped(it.node), escaped(it.name)))
+        .map(it ->
+            "{\"type\":\"block-dirty-bitmap-remove\",\"data\":{\"node\":\"%s\",\"name\":\"%s\"}}"
+                .formatted(escaped(it.node), escaped(it.name)))
         .collect(joining(",", "{\"execute\":\"transaction\",\"arguments\":{\"actions\":[", "]}}"));
   }
 

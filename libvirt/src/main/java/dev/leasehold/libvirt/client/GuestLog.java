@@ -168,13 +168,12 @@ public record GuestLog(Optional<DomainState> reason, Optional<Sender> signal) {
   Optional<Ending> ending() {
     // libvirt signals a QEMU before it logs a reason only for a command or after a power-off.
     Optional<Ending> bySignal =
-        signal.map(
-            sender ->
-                switch (sender) {
-                  case LIBVIRT -> Ending.INTENDED;
-                  case STRANGER -> Ending.CRASHED;
-                  case UNKNOWN -> Ending.UNKNOWN;
-                });
+        signal.map(sender ->
+            switch (sender) {
+              case LIBVIRT -> Ending.INTENDED;
+              case STRANGER -> Ending.CRASHED;
+              case UNKNOWN -> Ending.UNKNOWN;
+            });
     return switch (reason.orElse(DomainState.UNKNOWN)) {
       case ENDED_BY_COMMAND -> Optional.of(Ending.DESTROYED);
       case MIGRATED -> Optional.of(Ending.MIGRATED);

@@ -405,21 +405,19 @@ public final class GuestWatch implements Libvirt.Listener {
   private void answerInquiries() {
     Map<UUID, List<Inquiry>> open = new LinkedHashMap<>();
     synchronized (this) {
-      inquiries.forEach(
-          (process, inquiry) -> {
-            if (inquiry.isWanted && inquiry.answer.isEmpty()) {
-              inquiry.isWanted = false;
-              open.computeIfAbsent(process.uuid(), _ -> new ArrayList<>()).add(inquiry);
-            }
-          });
+      inquiries.forEach((process, inquiry) -> {
+        if (inquiry.isWanted && inquiry.answer.isEmpty()) {
+          inquiry.isWanted = false;
+          open.computeIfAbsent(process.uuid(), _ -> new ArrayList<>()).add(inquiry);
+        }
+      });
     }
-    open.forEach(
-        (guest, waiting) -> {
-          Optional<DomainState> state = stateOf(guest);
-          synchronized (this) {
-            waiting.forEach(inquiry -> inquiry.answer = state);
-          }
-        });
+    open.forEach((guest, waiting) -> {
+      Optional<DomainState> state = stateOf(guest);
+      synchronized (this) {
+        waiting.forEach(inquiry -> inquiry.answer = state);
+      }
+    });
   }
 
   private Optional<DomainState> stateOf(UUID guest) {

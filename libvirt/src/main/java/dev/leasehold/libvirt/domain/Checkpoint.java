@@ -42,14 +42,13 @@ public record Checkpoint(String name, Map<String, String> bitmaps) {
 
   private static Optional<Checkpoint> parse(String xml) {
     return XmlElement.parse(xml)
-        .map(
-            root -> {
-              Map<String, String> bitmaps = new TreeMap<>();
-              root.all("disks", "disk")
-                  .filter(it -> it.is("checkpoint", "bitmap"))
-                  .forEach(it -> bitmaps.put(it.attribute("name"), it.attribute("bitmap")));
-              return new Checkpoint(root.textOf("name"), bitmaps);
-            });
+        .map(root -> {
+          Map<String, String> bitmaps = new TreeMap<>();
+          root.all("disks", "disk")
+              .filter(it -> it.is("checkpoint", "bitmap"))
+              .forEach(it -> bitmaps.put(it.attribute("name"), it.attribute("bitmap")));
+          return new Checkpoint(root.textOf("name"), bitmaps);
+        });
   }
 
   /** Returns the text by which libvirt redefines this checkpoint. */

@@ -37,13 +37,12 @@ public record Cpu(String model, String vendor, List<String> required, List<Strin
     return domain
         .first("cpu")
         .filter(_ -> domain.all("os", "type").anyMatch(type -> type.is("arch", ARCH)))
-        .flatMap(
-            cpu ->
-                switch (cpu.attribute("mode")) {
-                  case "host-passthrough", "maximum" -> Optional.of(of(cpu.without("model")));
-                  case "", "custom" -> Optional.of(of(cpu)).filter(it -> !it.isPassthrough());
-                  default -> Optional.empty();
-                });
+        .flatMap(cpu ->
+            switch (cpu.attribute("mode")) {
+              case "host-passthrough", "maximum" -> Optional.of(of(cpu.without("model")));
+              case "", "custom" -> Optional.of(of(cpu)).filter(it -> !it.isPassthrough());
+              default -> Optional.empty();
+            });
   }
 
   private static List<String> features(XmlElement cpu, Set<String> policies) {

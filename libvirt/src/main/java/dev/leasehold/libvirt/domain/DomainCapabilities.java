@@ -27,15 +27,14 @@ public record DomainCapabilities(
   /** Parses a {@code <domainCapabilities>}; empty if the text is no XML. */
   public static Optional<DomainCapabilities> parse(String xml) {
     return XmlElement.parse(xml)
-        .map(
-            root ->
-                new DomainCapabilities(
-                    HostNeeds.number(root.attributeOf("vcpu", "max")),
-                    values(root, "graphics", "type"),
-                    values(root, "video", "modelType"),
-                    root.textOf("domain"),
-                    root.textOf("path"),
-                    hostCpu(root)));
+        .map(root ->
+            new DomainCapabilities(
+                HostNeeds.number(root.attributeOf("vcpu", "max")),
+                values(root, "graphics", "type"),
+                values(root, "video", "modelType"),
+                root.textOf("domain"),
+                root.textOf("path"),
+                hostCpu(root)));
   }
 
   private static Optional<Cpu> hostCpu(XmlElement root) {

@@ -115,21 +115,20 @@ public record DomainStatus(
     return root.first("domain")
         .filter(domain -> domain.has("devices"))
         .flatMap(domain -> Domain.of(domain, sources))
-        .map(
-            domain ->
-                new DomainStatus(
-                    root.attribute("state"),
-                    root.attribute("reason"),
-                    Integer.parseInt(root.attribute("pid")),
-                    root.first("job")
-                        .map(DomainStatus::job)
-                        .orElse(new Job(Operation.NONE, "", "", false)),
-                    domain,
-                    root.has("blockjobs", "blockjob"),
-                    blockJobImages(root, sources),
-                    backupFiles(root, sources),
-                    domainXml(xml),
-                    xml.length()));
+        .map(domain ->
+            new DomainStatus(
+                root.attribute("state"),
+                root.attribute("reason"),
+                Integer.parseInt(root.attribute("pid")),
+                root.first("job")
+                    .map(DomainStatus::job)
+                    .orElse(new Job(Operation.NONE, "", "", false)),
+                domain,
+                root.has("blockjobs", "blockjob"),
+                blockJobImages(root, sources),
+                backupFiles(root, sources),
+                domainXml(xml),
+                xml.length()));
   }
 
   private static Job job(XmlElement job) {
@@ -163,17 +162,14 @@ public record DomainStatus(
     Stream<XmlElement> committed =
         root.all("domain", "devices", "disk")
             .flatMap(XmlElement::withDescendants)
-            .filter(
-                image ->
-                    image
-                        .all("source", "privateData", "nodenames", "nodename")
-                        .anyMatch(node -> nodes.contains(node.attribute("name"))));
+            .filter(image ->
+                image
+                    .all("source", "privateData", "nodenames", "nodename")
+                    .anyMatch(node -> nodes.contains(node.attribute("name"))));
     Stream<XmlElement> others =
         jobs.stream()
-            .flatMap(
-                job ->
-                    Stream.of(
-                        job.all("store"), job.all("chains", "disk"), job.all("chains", "mirror")))
+            .flatMap(job ->
+                Stream.of(job.all("store"), job.all("chains", "disk"), job.all("chains", "mirror")))
             .flatMap(images -> images);
     return Stream.concat(committed, others)
         .flatMap(image -> sources.disk(image, DomainDisk.Access.EXCLUSIVE).stream())

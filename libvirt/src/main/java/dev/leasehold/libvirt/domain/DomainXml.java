@@ -225,12 +225,11 @@ public final class DomainXml {
 
   private static XmlElement networkInterface(XmlElement device) {
     XmlElement plain =
-        device.without(
-            it ->
-                it.name().equals("actual")
-                    || (it.name().equals("target")
-                        && !it.is("managed", "no")
-                        && AUTOMATIC_TAP.matcher(it.attribute("dev")).matches()));
+        device.without(it ->
+            it.name().equals("actual")
+                || (it.name().equals("target")
+                    && !it.is("managed", "no")
+                    && AUTOMATIC_TAP.matcher(it.attribute("dev")).matches()));
     return device.is("type", "network")
         ? plain.changing("source", it -> it.withoutAttributes("portid", "bridge"))
         : plain;
@@ -379,10 +378,8 @@ public final class DomainXml {
     return sources.stream()
         .flatMap(it -> it.path(disk).stream())
         .findFirst()
-        .or(
-            () ->
-                volume(disk)
-                    .filter(_ -> sources.stream().allMatch(it -> it.poolOf(disk).isEmpty())))
+        .or(() ->
+            volume(disk).filter(_ -> sources.stream().allMatch(it -> it.poolOf(disk).isEmpty())))
         .map(name -> new Medium(drive(disk), name));
   }
 

@@ -87,10 +87,8 @@ public record HostNeeds(
   /** Reads the needs of a {@code <domain>}; empty if the text is no XML. */
   public static Optional<HostNeeds> parse(String xml) {
     return XmlElement.parse(xml)
-        .map(
-            domain ->
-                new HostNeeds(
-                    needs(domain), emulation(domain), hugePageKiB(domain), hardware(domain)));
+        .map(domain ->
+            new HostNeeds(needs(domain), emulation(domain), hugePageKiB(domain), hardware(domain)));
   }
 
   private static String hardware(XmlElement domain) {
@@ -211,12 +209,11 @@ public record HostNeeds(
 
   private static Stream<String> directories(XmlElement domain) {
     return characterDevices(domain)
-        .flatMap(
-            device ->
-                Stream.concat(
-                    attributes(device, "log", "file"),
-                    attributes(device, "source", "path")
-                        .filter(_ -> Set.of("file", "unix").contains(device.attribute("type")))))
+        .flatMap(device ->
+            Stream.concat(
+                attributes(device, "log", "file"),
+                attributes(device, "source", "path")
+                    .filter(_ -> Set.of("file", "unix").contains(device.attribute("type")))))
         .filter(path -> path.startsWith("/") && LIBVIRTS_OWN.stream().noneMatch(path::startsWith))
         .map(path -> path.substring(0, path.lastIndexOf('/')));
   }

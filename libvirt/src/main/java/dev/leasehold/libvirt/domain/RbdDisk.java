@@ -37,12 +37,11 @@ public record RbdDisk(String guest, String image, Client client) {
   public static List<RbdDisk> allIn(Path guests) {
     DiskSources sources = DiskSources.beside(guests);
     return LibvirtFiles.names(guests).stream()
-        .flatMap(
-            guest ->
-                LibvirtFiles.read(guests, guest).flatMap(XmlElement::parse).stream()
-                    .flatMap(domain -> domain.all("devices", "disk"))
-                    .filter(disk -> !disk.has("readonly") && !disk.has("shareable"))
-                    .flatMap(disk -> of(guest, disk, sources).stream()))
+        .flatMap(guest ->
+            LibvirtFiles.read(guests, guest).flatMap(XmlElement::parse).stream()
+                .flatMap(domain -> domain.all("devices", "disk"))
+                .filter(disk -> !disk.has("readonly") && !disk.has("shareable"))
+                .flatMap(disk -> of(guest, disk, sources).stream()))
         .toList();
   }
 

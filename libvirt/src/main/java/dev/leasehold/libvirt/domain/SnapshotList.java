@@ -61,14 +61,13 @@ public record SnapshotList(List<Snapshot> snapshots) {
     private static Optional<Snapshot> parse(String xml) {
       return XmlElement.parse(xml)
           .filter(root -> root.name().equals("domainsnapshot"))
-          .map(
-              root ->
-                  new Snapshot(
-                      root.textOf("name"),
-                      root.textOf("parent", "name"),
-                      HostNeeds.number(root.textOf("creationTime")),
-                      root.textOf("active").strip().equals("1"),
-                      xml));
+          .map(root ->
+              new Snapshot(
+                  root.textOf("name"),
+                  root.textOf("parent", "name"),
+                  HostNeeds.number(root.textOf("creationTime")),
+                  root.textOf("active").strip().equals("1"),
+                  xml));
     }
   }
 

@@ -56,12 +56,11 @@ public final class TrustedDefinitions {
     // A transient guest that asks for no confinement gets the default of the host.
     XmlElement claimed =
         comparable(running.root())
-            .without(
-                it ->
-                    isTransient
-                        && it.name().equals("seclabel")
-                        && it.is("type", "none")
-                        && trusted.stream().noneMatch(known -> known.children().contains(it)));
+            .without(it ->
+                isTransient
+                    && it.name().equals("seclabel")
+                    && it.is("type", "none")
+                    && trusted.stream().noneMatch(known -> known.children().contains(it)));
     return new Vetted(
         new DomainXml(vet(claimed)),
         Optional.of(
@@ -126,9 +125,8 @@ public final class TrustedDefinitions {
     Set<XmlElement> parts = rootsParts(domain);
     return trusted.isEmpty()
         ? parts.stream()
-            .allMatch(
-                it ->
-                    it.name().equals("emulator") && PACKAGED_EMULATOR.matcher(it.text()).matches())
+            .allMatch(it ->
+                it.name().equals("emulator") && PACKAGED_EMULATOR.matcher(it.text()).matches())
         : trusted.stream().anyMatch(it -> rootsParts(it).equals(parts));
   }
 

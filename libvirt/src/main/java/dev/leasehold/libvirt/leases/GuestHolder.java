@@ -965,15 +965,14 @@ final class GuestHolder {
     }
     leases
         .forgetAllBut(needs)
-        .forEach(
-            (wanted, plan) -> {
-              plan.forEach(need -> former.add(need.id()));
-              if (!needs.wanted().containsKey(wanted.key())
-                  && held.mode(plan.getFirst().id()).isPresent()) {
-                history.leave(wanted, plan.getFirst(), needs);
-                services.log().info(guest + " gave up " + wanted.described());
-              }
-            });
+        .forEach((wanted, plan) -> {
+          plan.forEach(need -> former.add(need.id()));
+          if (!needs.wanted().containsKey(wanted.key())
+              && held.mode(plan.getFirst().id()).isPresent()) {
+            history.leave(wanted, plan.getFirst(), needs);
+            services.log().info(guest + " gave up " + wanted.described());
+          }
+        });
     return former;
   }
 

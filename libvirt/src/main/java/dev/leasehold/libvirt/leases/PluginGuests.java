@@ -130,12 +130,11 @@ public final class PluginGuests {
       return List.of(); // the plugin holds such a lease twice, so its request cannot be repeated
     }
     return leaseDirectory().stream()
-        .flatMap(
-            directory ->
-                disks.stream()
-                    // QEMU only reads the image of a transient disk.
-                    .filter(disk -> disk.access() != DomainDisk.Access.TRANSIENT)
-                    .map(disk -> request(directory, disk)))
+        .flatMap(directory ->
+            disks.stream()
+                // QEMU only reads the image of a transient disk.
+                .filter(disk -> disk.access() != DomainDisk.Access.TRANSIENT)
+                .map(disk -> request(directory, disk)))
         .filter(request -> new File(request.where().disks().getFirst().path()).exists())
         .toList();
   }

@@ -145,12 +145,11 @@ class DoctorTest {
       List<? extends CheckResult> findings, String level, Topic topic, String message) {
     assertThat(findings)
         .as("%s %s %s", level, topic, message)
-        .anyMatch(
-            finding ->
-                level(finding).equals(level)
-                    && finding.topic() == topic
-                    && finding.cause().contains(message)
-                    && finding.remedy().isEmpty() == level.equals("OK"));
+        .anyMatch(finding ->
+            level(finding).equals(level)
+                && finding.topic() == topic
+                && finding.cause().contains(message)
+                && finding.remedy().isEmpty() == level.equals("OK"));
   }
 
   @Test
@@ -394,11 +393,10 @@ class DoctorTest {
       assertThat(examine(""))
           .filteredOn(finding -> finding.topic() == Topic.LOCKSPACE)
           .singleElement()
-          .satisfies(
-              finding -> {
-                assertThat(level(finding)).isEqualTo("CRITICAL");
-                assertThat(finding.remedy()).containsIgnoringCase("do not remove");
-              });
+          .satisfies(finding -> {
+            assertThat(level(finding)).isEqualTo("CRITICAL");
+            assertThat(finding.remedy()).containsIgnoringCase("do not remove");
+          });
     }
     Files.write(lockspace, new byte[area.length]);
     assertThat(examine(""))

@@ -52,10 +52,8 @@ class OutageCheckTest {
   void aShareThatFollowsLinksIsNamedOnceAndOnlyIfItIsUsed() {
     assertThat(SymbolicLinkCheck.of(root, List.of("/four/a", "/four/b", "/var/disk", "rbd:vms/a")))
         .singleElement()
-        .satisfies(
-            it ->
-                assertThat(it.cause())
-                    .startsWith("/four is mounted without nosymfollow and nodev,"));
+        .satisfies(it ->
+            assertThat(it.cause()).startsWith("/four is mounted without nosymfollow and nodev,"));
   }
 
   @Test

@@ -48,13 +48,12 @@ final class Cluster implements AutoCloseable {
   void boot() throws IOException {
     fillShare();
     String lockManager = settings.lockManager().name().toLowerCase(Locale.ROOT);
-    onEachHost(
-        host -> {
-          host.bootFresh();
-          host.shell(
-              "%s/walk/prepare-host.sh %d %s %d"
-                  .formatted(SHARE, host.id(), lockManager, settings.ioTimeout()));
-        });
+    onEachHost(host -> {
+      host.bootFresh();
+      host.shell(
+          "%s/walk/prepare-host.sh %d %s %d"
+              .formatted(SHARE, host.id(), lockManager, settings.ioTimeout()));
+    });
     if (settings.withLeasehold()) {
       setUp();
     }
@@ -194,13 +193,11 @@ final class Cluster implements AutoCloseable {
     resultOf(
         CompletableFuture.allOf(
             hosts.stream()
-                .map(
-                    host ->
-                        inBackground(
-                            () -> {
-                              work.accept(host);
-                              return host;
-                            }))
+                .map(host ->
+                    inBackground(() -> {
+                      work.accept(host);
+                      return host;
+                    }))
                 .toArray(CompletableFuture<?>[]::new)));
   }
 

@@ -67,15 +67,14 @@ record Fault(Kind kind, Host host, int delayMillis) {
 
   /** Lets the fault strike after its delay. The result is complete when the host is up again. */
   CompletableFuture<Fault> begin(Guest guest) {
-    return Cluster.inBackground(
-        () -> {
-          Cluster.pause(delayMillis);
-          inject(guest);
-          if (guest.cluster.settings().withLeasehold()) {
-            host.shell("systemctl start leasehold");
-          }
-          return this;
-        });
+    return Cluster.inBackground(() -> {
+      Cluster.pause(delayMillis);
+      inject(guest);
+      if (guest.cluster.settings().withLeasehold()) {
+        host.shell("systemctl start leasehold");
+      }
+      return this;
+    });
   }
 
   private void inject(Guest guest) {

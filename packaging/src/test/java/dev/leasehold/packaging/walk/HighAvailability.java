@@ -71,13 +71,10 @@ final class HighAvailability {
       awaitRowOfModel(guest, step.otherHost);
     }
     List<Host> expected = guest.isLive() ? List.of(guest.host) : List.of();
-    guest.cluster.awaitNoProblem(
-        () ->
-            Optional.of(qemuHosts(guest))
-                .filter(hosts -> !hosts.equals(expected))
-                .map(
-                    hosts ->
-                        "the guest has a QEMU on %s, and not on %s".formatted(hosts, expected)));
+    guest.cluster.awaitNoProblem(() ->
+        Optional.of(qemuHosts(guest))
+            .filter(hosts -> !hosts.equals(expected))
+            .map(hosts -> "the guest has a QEMU on %s, and not on %s".formatted(hosts, expected)));
   }
 
   /** Waits until the record has the guest's last change, which it may get some seconds late. */
@@ -97,14 +94,12 @@ final class HighAvailability {
   }
 
   private static void awaitRowOfModel(Guest guest, Host observer) {
-    guest.cluster.awaitNoProblem(
-        () ->
-            Optional.of(row(guest, observer))
-                .filter(row -> !fitsModel(row, guest))
-                .map(
-                    row ->
-                        "the guest is %s on %s, but %s shows: %s"
-                            .formatted(guest.state, guest.host, observer, row.text())));
+    guest.cluster.awaitNoProblem(() ->
+        Optional.of(row(guest, observer))
+            .filter(row -> !fitsModel(row, guest))
+            .map(row ->
+                "the guest is %s on %s, but %s shows: %s"
+                    .formatted(guest.state, guest.host, observer, row.text())));
   }
 
   private static boolean fitsModel(Row row, Guest guest) {
@@ -141,17 +136,16 @@ final class HighAvailability {
   /** Waits until no failover of the guest is to come, and returns the guest's row then. */
   private static Row awaitOutcome(Guest guest, Host observer) {
     Row[] last = new Row[1];
-    guest.cluster.awaitNoProblem(
-        () -> {
-          Row row = row(guest, observer);
-          last[0] = row;
-          List<String> hosts = qemuHosts(guest).stream().map(Host::toString).toList();
-          return row.isDown() || (row.isLive() && hosts.contains(row.host()))
-              ? Optional.empty()
-              : Optional.of(
-                  "the guest has a QEMU on %s, and %s shows: %s"
-                      .formatted(hosts, observer, row.text()));
-        });
+    guest.cluster.awaitNoProblem(() -> {
+      Row row = row(guest, observer);
+      last[0] = row;
+      List<String> hosts = qemuHosts(guest).stream().map(Host::toString).toList();
+      return row.isDown() || (row.isLive() && hosts.contains(row.host()))
+          ? Optional.empty()
+          : Optional.of(
+              "the guest has a QEMU on %s, and %s shows: %s"
+                  .formatted(hosts, observer, row.text()));
+    });
     return last[0];
   }
 
@@ -220,13 +214,8 @@ final class HighAvailability {
   private static List<Host> qemuHosts(Guest guest) {
     String processes = "pgrep -f '^[^ ]*qemu-system[^ ]* -name guest=%s,'".formatted(guest.name);
     return guest.cluster.hosts().stream()
-        .flatMap(
-            host ->
-                host.inspect(processes)
-                    .out()
-                    .lines()
-                    .filter(it -> it.matches("\\d+"))
-                    .map(_ -> host))
+        .flatMap(host ->
+            host.inspect(processes).out().lines().filter(it -> it.matches("\\d+")).map(_ -> host))
         .toList();
   }
 }

@@ -158,11 +158,10 @@ public final class RandomWalk {
   /** Performs the operation, perhaps with a fault, and brings the guest into a known state. */
   private void perform(Operation operation, Step step) {
     Optional<Fault> fault = Fault.choose(step, operation);
-    fault.ifPresent(
-        chosen -> {
-          step.remark(chosen.toString());
-          history.note("  " + chosen);
-        });
+    fault.ifPresent(chosen -> {
+      step.remark(chosen.toString());
+      history.note("  " + chosen);
+    });
     boolean powerCut = fault.filter(Fault::isPowerCut).isPresent();
     State before = step.guest.state;
     if (powerCut && settings.ha()) {

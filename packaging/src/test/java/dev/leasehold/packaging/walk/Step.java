@@ -91,11 +91,10 @@ final class Step {
     if (cluster.settings().withLeasehold()) {
       remark("racing start on " + host);
       CompletableFuture<Result> start =
-          Cluster.inBackground(
-              () -> {
-                Cluster.pause(delay);
-                return host.tryVirsh(command);
-              });
+          Cluster.inBackground(() -> {
+            Cluster.pause(delay);
+            return host.tryVirsh(command);
+          });
       race = Optional.of(new Race(host, command, mayWin, start));
     }
   }

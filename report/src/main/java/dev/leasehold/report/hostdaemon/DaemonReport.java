@@ -51,9 +51,8 @@ public record DaemonReport(
       Report report) {
     Optional<DaemonSpace> here =
         lockspaces.stream()
-            .filter(
-                space ->
-                    space.health() != DaemonSpace.Health.JOINING && space.path().equals(askedPath))
+            .filter(space ->
+                space.health() != DaemonSpace.Health.JOINING && space.path().equals(askedPath))
             .findFirst();
     return new DaemonReport(
         hostName,
@@ -83,9 +82,8 @@ public record DaemonReport(
   public Optional<Problem> outage() {
     return problems().stream()
         .filter(problem -> problem.kind().stopsRenewals())
-        .filter(
-            outage ->
-                new StoreAddress(outage.get(Problem.Field.STORE)).lockspacePath().equals(askedPath))
+        .filter(outage ->
+            new StoreAddress(outage.get(Problem.Field.STORE)).lockspacePath().equals(askedPath))
         .findFirst();
   }
 

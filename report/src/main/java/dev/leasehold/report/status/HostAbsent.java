@@ -133,10 +133,9 @@ public record HostAbsent(String id, Absence host, List<Guest> guests, List<Probl
     boolean hasFailed =
         host.kind() == Absence.Kind.UNRESPONSIVE || host.kind() == Absence.Kind.DOWN;
     return guests.stream()
-        .filter(
-            it ->
-                it.state() == GuestState.FAILED
-                    || (it.state() == GuestState.UNKNOWN && hasFailed && it.ha() != Guest.Ha.ON))
+        .filter(it ->
+            it.state() == GuestState.FAILED
+                || (it.state() == GuestState.UNKNOWN && hasFailed && it.ha() != Guest.Ha.ON))
         .toList();
   }
 

@@ -230,11 +230,10 @@ public final class Incidents {
   private Optional<String> lossOfCapacity() {
     return problems.stream()
         .filter(it -> isInStore(it) && it.needsAttention())
-        .filter(
-            it ->
-                typeOf(it) == IncidentType.HOST_ABSENT
-                    || it.kind() == ProblemKind.HOST_UNFIT
-                    || it.kind() == ProblemKind.FAILOVER_FAILS)
+        .filter(it ->
+            typeOf(it) == IncidentType.HOST_ABSENT
+                || it.kind() == ProblemKind.HOST_UNFIT
+                || it.kind() == ProblemKind.FAILOVER_FAILS)
         .findFirst()
         .map(this::idOf);
   }
@@ -278,14 +277,12 @@ public final class Incidents {
         groups.computeIfAbsent(id, _ -> new ArrayList<>()).add(problem);
       }
     }
-    absences.forEach(
-        (id, host) -> {
-          // A drained host that is shut down in order is no incident.
-          if (host.kind() != Absence.Kind.OFFLINE
-              || !stranded.getOrDefault(id, List.of()).isEmpty()) {
-            groups.putIfAbsent(id, List.of());
-          }
-        });
+    absences.forEach((id, host) -> {
+      // A drained host that is shut down in order is no incident.
+      if (host.kind() != Absence.Kind.OFFLINE || !stranded.getOrDefault(id, List.of()).isEmpty()) {
+        groups.putIfAbsent(id, List.of());
+      }
+    });
     return groups.entrySet().stream()
         .map(it -> incident(it.getKey(), it.getValue()))
         .sorted(

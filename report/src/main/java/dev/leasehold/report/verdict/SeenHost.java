@@ -131,11 +131,10 @@ public record SeenHost(
       return manager.lockspaces().hosts(lockspace.spec().name(), OptionalLong.empty()).stream()
           .filter(host -> host.timestamp() != 0 || host.ownerName().length() != 0)
           .map(host -> of(host, lockspace.ioTimeout(), boot, now))
-          .map(
-              host ->
-                  lockspace.survivesOutage() && host.hostId != lockspace.spec().hostId()
-                      ? host.inOutage()
-                      : host)
+          .map(host ->
+              lockspace.survivesOutage() && host.hostId != lockspace.spec().hostId()
+                  ? host.inOutage()
+                  : host)
           .toList();
     } catch (LeaseException e) {
       return List.of();

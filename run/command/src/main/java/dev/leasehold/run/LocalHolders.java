@@ -95,10 +95,8 @@ record LocalHolders(RunOptions options, Terminal terminal) {
   private static Stream<Use> uses(RunRecord run, RunRecord own) {
     return run.disks().stream()
         .flatMap(held -> own.disks().stream().map(disk -> new Use(run, held, disk)))
-        .filter(
-            use ->
-                use.held().mode() == DiskMode.EXCLUSIVE
-                    || use.wanted().mode() == DiskMode.EXCLUSIVE)
+        .filter(use ->
+            use.held().mode() == DiskMode.EXCLUSIVE || use.wanted().mode() == DiskMode.EXCLUSIVE)
         .filter(use -> use.wanted().isSameAs(use.held()));
   }
 

@@ -80,12 +80,11 @@ public final class ProcessLeases {
    */
   public static ProcessLeases open(Path path, String program, int ioTimeout) throws Failure {
     LeaseDirectory directory = new LeaseDirectory(path.toAbsolutePath().toString(), false);
-    return Uninterrupted.get(
-        () -> {
-          RunOptions options =
-              RunOptions.ofProgram(directory, program, ioTimeout, WatchdogFire.ofThisHost());
-          return new ProcessLeases(options, source(options));
-        });
+    return Uninterrupted.get(() -> {
+      RunOptions options =
+          RunOptions.ofProgram(directory, program, ioTimeout, WatchdogFire.ofThisHost());
+      return new ProcessLeases(options, source(options));
+    });
   }
 
   private static LeaseSource source(RunOptions options) throws Failure {

@@ -75,9 +75,8 @@ public final class WaitReport implements AcquireProgress {
 
   /** The progress line as it is now. */
   public synchronized Optional<String> line() {
-    return current.map(
-        wait ->
-            "at most %s s left: waiting for %s"
-                .formatted(Clocks.secondsUntil(clock, wait.untilBootNanos()), wait.subject()));
+    return current.map(wait ->
+        "at most %s s left: waiting for %s"
+            .formatted(Clocks.secondsUntil(clock, wait.untilBootNanos()), wait.subject()));
   }
 }

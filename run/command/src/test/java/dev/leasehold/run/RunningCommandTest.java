@@ -83,11 +83,10 @@ class RunningCommandTest {
   private void kill() {
     HostPorts.processes()
         .find(command.id())
-        .ifPresent(
-            handle -> {
-              handle.signal(SIGKILL);
-              handle.close();
-            });
+        .ifPresent(handle -> {
+          handle.signal(SIGKILL);
+          handle.close();
+        });
   }
 
   private List<ProcessHandle> guards() {

@@ -84,14 +84,13 @@ class RunTest {
 
   private static Optional<Long> sleepOf(Cli run) {
     return Processes.withCommandLine("sleep\0" + "300").stream()
-        .filter(
-            pid ->
-                ProcessHandle.of(pid)
-                    .flatMap(ProcessHandle::parent) // the shell that reports its exit code
-                    .flatMap(ProcessHandle::parent) // the keeper
-                    .flatMap(ProcessHandle::parent)
-                    .filter(parent -> parent.pid() == run.pid())
-                    .isPresent())
+        .filter(pid ->
+            ProcessHandle.of(pid)
+                .flatMap(ProcessHandle::parent) // the shell that reports its exit code
+                .flatMap(ProcessHandle::parent) // the keeper
+                .flatMap(ProcessHandle::parent)
+                .filter(parent -> parent.pid() == run.pid())
+                .isPresent())
         .findFirst();
   }
 

@@ -124,14 +124,13 @@ class OneWriterTest {
 
   private Thread start(Consumer<String> out, int steps) {
     return Thread.ofVirtual()
-        .start(
-            () -> {
-              try {
-                new OneWriter(out).run(shared, IO_TIMEOUT, steps);
-              } catch (LeaseException e) {
-                said.add("failed " + e.code());
-              }
-            });
+        .start(() -> {
+          try {
+            new OneWriter(out).run(shared, IO_TIMEOUT, steps);
+          } catch (LeaseException e) {
+            said.add("failed " + e.code());
+          }
+        });
   }
 
   private static void awaitQuietly(CountDownLatch latch) {

@@ -83,10 +83,9 @@ class CleanupInteropTest {
         // With no age asked for, a file that the plugin's way is making right now is looked at too.
         assertThat(report.items())
             .as("%s", report)
-            .noneMatch(
-                item ->
-                    item.outcome() == Item.Outcome.FAILED
-                        && !item.message().startsWith("not a lease; "));
+            .noneMatch(item ->
+                item.outcome() == Item.Outcome.FAILED
+                    && !item.message().startsWith("not a lease; "));
       }
       stopped = true;
       for (Thread starter : starters) {

@@ -188,11 +188,10 @@ class CrashRuns {
         steps.add(step);
         where.put(step, point);
         String hang = point.kind() + " hang " + point.skip();
-        starts.add(
-            () -> {
-              step.go();
-              step.command(hang);
-            });
+        starts.add(() -> {
+          step.go();
+          step.command(hang);
+        });
       }
     }
     registerAll();

@@ -64,17 +64,16 @@ class FirstLeaseInteropTest {
     List<Answer> answers = Collections.synchronizedList(new ArrayList<>());
     Both.run(
         OURS.stream()
-            .map(
-                host ->
-                    (Both.Step)
-                        () -> {
-                          start.await();
-                          AcquireResult result =
-                              host.acquire(
-                                  OurHost.request(lease, shared).creating(CreatePolicy.DEFAULT),
-                                  AcquireOptions.DEFAULT);
-                          answers.add(new Answer(host, result));
-                        })
+            .map(host ->
+                (Both.Step)
+                    () -> {
+                      start.await();
+                      AcquireResult result =
+                          host.acquire(
+                              OurHost.request(lease, shared).creating(CreatePolicy.DEFAULT),
+                              AcquireOptions.DEFAULT);
+                      answers.add(new Answer(host, result));
+                    })
             .toList());
     return answers;
   }

@@ -129,24 +129,20 @@ final class OurHost implements ClusterHost, AutoCloseable {
 
   @Override
   public void join(String space, int hostId, Path path, int ioTimeout) throws Refused {
-    run(
-        () ->
-            manager
-                .lockspaces()
-                .addLockspace(
-                    LockspaceSpec.of(space, hostId, path.toString()),
-                    JoinOptions.DEFAULT.withIoTimeout(ioTimeout)));
+    run(() ->
+        manager
+            .lockspaces()
+            .addLockspace(
+                LockspaceSpec.of(space, hostId, path.toString()),
+                JoinOptions.DEFAULT.withIoTimeout(ioTimeout)));
   }
 
   @Override
   public void leave(String space, int hostId, Path path) throws Refused {
-    run(
-        () -> {
-          manager
-              .lockspaces()
-              .removeLockspace(LockspaceSpec.of(space, hostId, path.toString()), false);
-          return space;
-        });
+    run(() -> {
+      manager.lockspaces().removeLockspace(LockspaceSpec.of(space, hostId, path.toString()), false);
+      return space;
+    });
   }
 
   static ResourceId id(LeaseFile lease) {
@@ -185,11 +181,10 @@ final class OurHost implements ClusterHost, AutoCloseable {
 
   @Override
   public void release(LeaseFile lease) throws Refused {
-    run(
-        () -> {
-          manager.leases().release(holder, List.of(id(lease)));
-          return lease;
-        });
+    run(() -> {
+      manager.leases().release(holder, List.of(id(lease)));
+      return lease;
+    });
   }
 
   @Override
@@ -200,25 +195,21 @@ final class OurHost implements ClusterHost, AutoCloseable {
 
   @Override
   public void ask(LeaseFile lease, boolean force) throws Refused {
-    run(
-        () -> {
-          manager
-              .leases()
-              .request(
-                  location(lease),
-                  OptionalLong.empty(),
-                  force ? ForceMode.FORCE : ForceMode.GRACEFUL);
-          return lease;
-        });
+    run(() -> {
+      manager
+          .leases()
+          .request(
+              location(lease), OptionalLong.empty(), force ? ForceMode.FORCE : ForceMode.GRACEFUL);
+      return lease;
+    });
   }
 
   @Override
   public void setValue(LeaseFile lease, String value) throws Refused {
-    run(
-        () -> {
-          manager.leases().setLvb(id(lease), value.getBytes(StandardCharsets.US_ASCII));
-          return lease;
-        });
+    run(() -> {
+      manager.leases().setLvb(id(lease), value.getBytes(StandardCharsets.US_ASCII));
+      return lease;
+    });
   }
 
   @Override
@@ -230,19 +221,18 @@ final class OurHost implements ClusterHost, AutoCloseable {
   @Override
   public void sendEvent(String space, int hostId, long generation, long event, long data)
       throws Refused {
-    run(
-        () -> {
-          manager
-              .lockspaces()
-              .setEvent(
-                  Name.of(space),
-                  hostId,
-                  generation,
-                  event,
-                  data,
-                  EnumSet.noneOf(dev.leasehold.engine.HostEventFlag.class));
-          return space;
-        });
+    run(() -> {
+      manager
+          .lockspaces()
+          .setEvent(
+              Name.of(space),
+              hostId,
+              generation,
+              event,
+              data,
+              EnumSet.noneOf(dev.leasehold.engine.HostEventFlag.class));
+      return space;
+    });
   }
 
   @Override

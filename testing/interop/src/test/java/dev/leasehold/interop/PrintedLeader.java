@@ -24,11 +24,10 @@ final class PrintedLeader {
     Map<String, String> fields = new LinkedHashMap<>();
     output
         .lines()
-        .forEach(
-            line -> {
-              String[] tokens = line.split(" ", 2);
-              fields.put(tokens[0], tokens.length > 1 ? tokens[1] : "");
-            });
+        .forEach(line -> {
+          String[] tokens = line.split(" ", 2);
+          fields.put(tokens[0], tokens.length > 1 ? tokens[1] : "");
+        });
     return fields;
   }
 

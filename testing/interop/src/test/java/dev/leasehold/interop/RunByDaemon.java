@@ -108,11 +108,10 @@ abstract class RunByDaemon {
     environment.put("LEASEHOLD_LOCK_DIR", locks.toString());
     builder.environment().putAll(environment);
     Process process = builder.start();
-    lab.keep(
-        () -> {
-          process.destroyForcibly(); // its guard ends the command
-          Programs.end(process, 20);
-        });
+    lab.keep(() -> {
+      process.destroyForcibly(); // its guard ends the command
+      Programs.end(process, 20);
+    });
     return new Run(process, said);
   }
 

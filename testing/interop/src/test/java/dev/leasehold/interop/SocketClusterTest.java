@@ -67,16 +67,15 @@ class SocketClusterTest {
 
   @Test
   void valuesAreHandedOver() throws Exception {
-    bothWays(
-        (one, two) -> {
-          LeaseFile lease = resource("value" + one.name());
-          one.acquireWithValue(lease);
-          one.setValue(lease, "from " + one.name());
-          one.release(lease);
-          two.acquireWithValue(lease);
-          assertThat(two.value(lease, 5 + one.name().length())).isEqualTo("from " + one.name());
-          two.release(lease);
-        });
+    bothWays((one, two) -> {
+      LeaseFile lease = resource("value" + one.name());
+      one.acquireWithValue(lease);
+      one.setValue(lease, "from " + one.name());
+      one.release(lease);
+      two.acquireWithValue(lease);
+      assertThat(two.value(lease, 5 + one.name().length())).isEqualTo("from " + one.name());
+      two.release(lease);
+    });
   }
 
   @Test
@@ -97,16 +96,15 @@ class SocketClusterTest {
   @Test
   void requestsStopTheHolder() throws Exception {
     for (boolean force : List.of(false, true)) {
-      bothWays(
-          (one, two) -> {
-            LeaseFile lease = resource("asked" + one.name() + force);
-            SocketHost holder = one.withOtherHolder();
-            holder.acquire(lease, false);
-            askUntilGone(two, lease, force, holder);
-            lab.await("the lease is free", () -> leader(lease).isFree());
-            two.acquire(lease, false);
-            two.release(lease);
-          });
+      bothWays((one, two) -> {
+        LeaseFile lease = resource("asked" + one.name() + force);
+        SocketHost holder = one.withOtherHolder();
+        holder.acquire(lease, false);
+        askUntilGone(two, lease, force, holder);
+        lab.await("the lease is free", () -> leader(lease).isFree());
+        two.acquire(lease, false);
+        two.release(lease);
+      });
     }
   }
 

@@ -74,11 +74,10 @@ final class SocketHost implements ClusterHost {
 
   @Override
   public void leave(String space, int hostId, Path path) throws Exception {
-    run(
-        () ->
-            control.call(
-                "sanlock.rem_lockspace(%s, %d, %s)"
-                    .formatted(CWorker.bytes(space), hostId, CWorker.text(path))));
+    run(() ->
+        control.call(
+            "sanlock.rem_lockspace(%s, %d, %s)"
+                .formatted(CWorker.bytes(space), hostId, CWorker.text(path))));
   }
 
   @Override
@@ -107,15 +106,14 @@ final class SocketHost implements ClusterHost {
 
   @Override
   public void ask(LeaseFile lease, boolean force) throws Exception {
-    run(
-        () ->
-            control.call(
-                "sanlock.request(%s, %s, %s, action=sanlock.%s)"
-                    .formatted(
-                        CWorker.bytes(lease.space()),
-                        CWorker.bytes(lease.name()),
-                        disks(lease),
-                        force ? "REQ_FORCE" : "REQ_GRACEFUL")));
+    run(() ->
+        control.call(
+            "sanlock.request(%s, %s, %s, action=sanlock.%s)"
+                .formatted(
+                    CWorker.bytes(lease.space()),
+                    CWorker.bytes(lease.name()),
+                    disks(lease),
+                    force ? "REQ_FORCE" : "REQ_GRACEFUL")));
   }
 
   private static String disks(LeaseFile lease) {
@@ -125,51 +123,47 @@ final class SocketHost implements ClusterHost {
   @Override
   public void acquireWithValue(LeaseFile lease) throws Exception {
     registered();
-    run(
-        () ->
-            holder.call(
-                "sanlock.acquire(%s, %s, %s, slkfd=fd, lvb=True)"
-                    .formatted(
-                        CWorker.bytes(lease.space()), CWorker.bytes(lease.name()), disks(lease))));
+    run(() ->
+        holder.call(
+            "sanlock.acquire(%s, %s, %s, slkfd=fd, lvb=True)"
+                .formatted(
+                    CWorker.bytes(lease.space()), CWorker.bytes(lease.name()), disks(lease))));
   }
 
   @Override
   public void setValue(LeaseFile lease, String value) throws Exception {
-    run(
-        () ->
-            holder.call(
-                "sanlock.set_lvb(%s, %s, %s, %s)"
-                    .formatted(
-                        CWorker.bytes(lease.space()),
-                        CWorker.bytes(lease.name()),
-                        disks(lease),
-                        CWorker.bytes(value))));
+    run(() ->
+        holder.call(
+            "sanlock.set_lvb(%s, %s, %s, %s)"
+                .formatted(
+                    CWorker.bytes(lease.space()),
+                    CWorker.bytes(lease.name()),
+                    disks(lease),
+                    CWorker.bytes(value))));
   }
 
   @Override
   public String value(LeaseFile lease, int length) throws Exception {
     String[] answer = new String[1];
-    run(
-        () ->
-            answer[0] =
-                holder.call(
-                    "sanlock.get_lvb(%s, %s, %s, %d)"
-                        .formatted(
-                            CWorker.bytes(lease.space()),
-                            CWorker.bytes(lease.name()),
-                            disks(lease),
-                            length)));
+    run(() ->
+        answer[0] =
+            holder.call(
+                "sanlock.get_lvb(%s, %s, %s, %d)"
+                    .formatted(
+                        CWorker.bytes(lease.space()),
+                        CWorker.bytes(lease.name()),
+                        disks(lease),
+                        length)));
     return answer[0].substring(2, answer[0].length() - 1);
   }
 
   @Override
   public void sendEvent(String space, int hostId, long generation, long event, long data)
       throws Exception {
-    run(
-        () ->
-            control.call(
-                "sanlock.set_event(%s, %d, %d, %d, %d)"
-                    .formatted(CWorker.bytes(space), hostId, generation, event, data)));
+    run(() ->
+        control.call(
+            "sanlock.set_event(%s, %d, %d, %d, %d)"
+                .formatted(CWorker.bytes(space), hostId, generation, event, data)));
   }
 
   @Override

@@ -155,14 +155,13 @@ class StateInteropTest {
   /** Every record without its time, and which hosts have been told something. */
   private static List<String> members(AreaFile area) {
     return java.util.stream.LongStream.rangeClosed(1, 2000)
-        .mapToObj(
-            host -> {
-              LeaderRecord leader = area.delta(host).leader();
-              assertThat(leader.computeChecksum()).isEqualTo(leader.checksum());
-              return leader.toBuilder().timestamp(Math.min(1, leader.timestamp())).build()
-                  + " tells "
-                  + area.delta(host).bitmap();
-            })
+        .mapToObj(host -> {
+          LeaderRecord leader = area.delta(host).leader();
+          assertThat(leader.computeChecksum()).isEqualTo(leader.checksum());
+          return leader.toBuilder().timestamp(Math.min(1, leader.timestamp())).build()
+              + " tells "
+              + area.delta(host).bitmap();
+        })
         .collect(Collectors.toList());
   }
 }

@@ -235,10 +235,8 @@ class TakeoverInteropTest {
     List<ClusterHost> hosts = List.of(cHost, ourHost, ourHeir, cHeir);
     Both.run(
         hosts.stream()
-            .map(
-                host ->
-                    (Both.Step)
-                        () -> host.join(SPACE, hosts.indexOf(host) + 1, lockspace, IO_TIMEOUT))
+            .map(host ->
+                (Both.Step) () -> host.join(SPACE, hosts.indexOf(host) + 1, lockspace, IO_TIMEOUT))
             .toList());
     cHost.acquire(theirs, false);
     ourHost.acquire(ours, false);

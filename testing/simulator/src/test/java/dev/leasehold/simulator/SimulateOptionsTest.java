@@ -30,15 +30,9 @@ class SimulateOptionsTest {
 
   @Test
   void rangesAreChecked() {
-    assertThatThrownBy(
-            () ->
-                new SimulateOptions(
-                    OptionalLong.empty(),
-                    OptionalLong.empty(),
-                    OptionalLong.empty(),
-                    0,
-                    1,
-                    Set.of()))
+    assertThatThrownBy(() ->
+            new SimulateOptions(
+                OptionalLong.empty(), OptionalLong.empty(), OptionalLong.empty(), 0, 1, Set.of()))
         .hasMessageContaining("hosts is 0, expected 1 to 20");
   }
 

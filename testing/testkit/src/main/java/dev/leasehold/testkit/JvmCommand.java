@@ -81,10 +81,9 @@ public final class JvmCommand {
     return procFile(daemon, "environ").stream()
         .filter(line -> line.startsWith(variable) && procFile(daemon, "cmdline").contains("daemon"))
         .map(line -> List.of("leasehold-daemon-guard", line.substring(variable.length())))
-        .flatMap(
-            arguments ->
-                ProcessHandle.allProcesses()
-                    .filter(it -> procFile(it.pid(), "cmdline").containsAll(arguments)))
+        .flatMap(arguments ->
+            ProcessHandle.allProcesses()
+                .filter(it -> procFile(it.pid(), "cmdline").containsAll(arguments)))
         .findFirst();
   }
 

@@ -101,14 +101,13 @@ public final class Waiting {
   }
 
   private static boolean holds(Condition condition) {
-    return call(
-        () -> {
-          try {
-            return condition.holds();
-          } catch (NoSuchFileException e) {
-            return false;
-          }
-        });
+    return call(() -> {
+      try {
+        return condition.holds();
+      } catch (NoSuchFileException e) {
+        return false;
+      }
+    });
   }
 
   static <T> T call(Callable<T> task) {

@@ -70,10 +70,9 @@ final class HostIdChooser {
       // even for its own earlier membership.
       boolean ours =
           predecessor
-              .filter(
-                  member ->
-                      member.holds(record)
-                          || (member.signed(record) && record.outageTerms().isPresent()))
+              .filter(member ->
+                  member.holds(record)
+                      || (member.signed(record) && record.outageTerms().isPresent()))
               .isPresent();
       slots.add(new Slot(id, use(record, lockspace, ours), record));
     }

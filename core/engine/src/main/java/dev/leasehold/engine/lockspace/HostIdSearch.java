@@ -123,11 +123,10 @@ final class HostIdSearch {
     List<Slot> after = read(area);
     return claims
         .claim(claimed -> freeOrStale(before, after, claimed))
-        .orElseThrow(
-            () ->
-                ErrorCode.HOSTID_BUSY.fault(
-                    "every one of the %s host ids that may be used in lockspace %s at %s is in use"
-                        .formatted(after.size(), location.name(), location.path())));
+        .orElseThrow(() ->
+            ErrorCode.HOSTID_BUSY.fault(
+                "every one of the %s host ids that may be used in lockspace %s at %s is in use"
+                    .formatted(after.size(), location.name(), location.path())));
   }
 
   private OptionalLong freeOrStale(List<Slot> before, List<Slot> after, Set<Long> claimed) {

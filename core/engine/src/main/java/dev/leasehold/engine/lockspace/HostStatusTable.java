@@ -114,9 +114,8 @@ final class HostStatusTable {
       }
     }
     if (!scanned) {
-      noted.forEach(
-          seen ->
-              Optional.ofNullable(hosts.get(seen.hostId())).ifPresent(host -> host.resume(seen)));
+      noted.forEach(seen ->
+          Optional.ofNullable(hosts.get(seen.hostId())).ifPresent(host -> host.resume(seen)));
     }
     identity = LockspaceIdentity.decode(area, geometry.identityOffset());
     scanned = true;

@@ -518,13 +518,12 @@ final class OutageKeeper {
     return hosts
         .flatMap(table -> table.sighting(hostId))
         .filter(sighting -> sighting.lastLive().isPresent())
-        .map(
-            sighting ->
-                new Witness.Seen(
-                    sighting.record(),
-                    sighting.lastLive().orElseThrow(),
-                    sighting.lastCheck(),
-                    isGone(hosts.orElseThrow().view(hostId, services.clock().bootNanos()))));
+        .map(sighting ->
+            new Witness.Seen(
+                sighting.record(),
+                sighting.lastLive().orElseThrow(),
+                sighting.lastCheck(),
+                isGone(hosts.orElseThrow().view(hostId, services.clock().bootNanos()))));
   }
 
   private static boolean isGone(HostView host) {
@@ -720,11 +719,10 @@ final class OutageKeeper {
         .filter(host -> takesNew || named.contains(host.hostId()))
         .filter(host -> seen(host.hostId()).filter(it -> outlivesOutage(it.record())).isPresent())
         .filter(host -> host.lastLive() > host.firstCheck() || named.contains(host.hostId()))
-        .filter(
-            host ->
-                host.lastCheck() - host.lastLive()
-                        <= lockspace.timing().hostDead(host.ioTimeout()).toSeconds()
-                    || answerOf(host.hostId()).equals(Optional.of(AnswerKind.PROMISED)))
+        .filter(host ->
+            host.lastCheck() - host.lastLive()
+                    <= lockspace.timing().hostDead(host.ioTimeout()).toSeconds()
+                || answerOf(host.hostId()).equals(Optional.of(AnswerKind.PROMISED)))
         .toList();
   }
 
@@ -776,11 +774,10 @@ final class OutageKeeper {
   boolean isPromised() {
     Duration within = lockspace.timing().renewal();
     return term.counted()
-        .filter(
-            terms ->
-                terms.witnesses().stream()
-                    .map(hostId -> new OutageView.WitnessView(hostId, answerOf(hostId, within)))
-                    .allMatch(OutageView.WitnessView::promises))
+        .filter(terms ->
+            terms.witnesses().stream()
+                .map(hostId -> new OutageView.WitnessView(hostId, answerOf(hostId, within)))
+                .allMatch(OutageView.WitnessView::promises))
         .isPresent();
   }
 

@@ -97,12 +97,11 @@ final class SplitWatch {
     }
     hosts
         .lastScanStarted()
-        .ifPresent(
-            started -> {
-              for (long hostId : renewals.toCheck()) {
-                hosts.sighting(hostId).ifPresent(seen -> renewals.check(hostId, seen, started));
-              }
-            });
+        .ifPresent(started -> {
+          for (long hostId : renewals.toCheck()) {
+            hosts.sighting(hostId).ifPresent(seen -> renewals.check(hostId, seen, started));
+          }
+        });
   }
 
   /**
@@ -113,10 +112,9 @@ final class SplitWatch {
     Optional<DeltaHold> own = lockspace.membership().map(it -> it.lease().hold());
     return own.flatMap(it -> hosts.sighting(it.member().hostId()))
         .map(HostSighting::record)
-        .filter(
-            it ->
-                it.ownerGeneration() < own.orElseThrow().member().generation()
-                    || it.timestamp() < own.orElseThrow().timestamp())
+        .filter(it ->
+            it.ownerGeneration() < own.orElseThrow().member().generation()
+                || it.timestamp() < own.orElseThrow().timestamp())
         .isPresent();
   }
 
@@ -222,14 +220,13 @@ final class SplitWatch {
         .map(Membership::lease)
         .filter(lease -> lease.corrupted().isEmpty())
         .map(HostLease::hold)
-        .map(
-            hold ->
-                new RenewalAnswer(
-                    hold.member(),
-                    services.config().hostName(),
-                    question.nonce(),
-                    hold.timestamp(),
-                    hasDoubts));
+        .map(hold ->
+            new RenewalAnswer(
+                hold.member(),
+                services.config().hostName(),
+                question.nonce(),
+                hold.timestamp(),
+                hasDoubts));
   }
 
   /** Takes an answer, unless it is old or replayed. */
@@ -273,11 +270,10 @@ final class SplitWatch {
         Timing.maxPause(host.ioTimeout()).plus(ROUND.multipliedBy(OPEN_ROUNDS)).toSeconds();
     return renewals
         .lastAnswerOf(host.member())
-        .map(
-            last ->
-                host.timestamp() - last.timestamp() > pause
-                    ? Reachability.STOPPED_ANSWERING
-                    : Reachability.UNDECIDED)
+        .map(last ->
+            host.timestamp() - last.timestamp() > pause
+                ? Reachability.STOPPED_ANSWERING
+                : Reachability.UNDECIDED)
         .orElse(Reachability.NEVER_ANSWERED);
   }
 }

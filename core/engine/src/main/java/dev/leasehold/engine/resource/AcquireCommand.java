@@ -393,10 +393,9 @@ record AcquireCommand(
     /** The resources whose holder note is to be written after a success. */
     private List<Resource> newlyHeld() {
       return parts.stream()
-          .filter(
-              part ->
-                  part.place instanceof LocalDecision.Fresh
-                      || part.place instanceof LocalDecision.Adopted)
+          .filter(part ->
+              part.place instanceof LocalDecision.Fresh
+                  || part.place instanceof LocalDecision.Adopted)
           .flatMap(part -> part.token().stream())
           .map(token -> token.resource)
           .toList();

@@ -51,14 +51,13 @@ record ConvertCommand(
     Queue<LeaseException> faults = new ConcurrentLinkedQueue<>();
     List<Runnable> jobs = new ArrayList<>();
     for (ResourceId id : ids) {
-      jobs.add(
-          () -> {
-            try {
-              GrantedLease _ = convert(holder, id, mode, true);
-            } catch (LeaseException e) {
-              faults.add(e);
-            }
-          });
+      jobs.add(() -> {
+        try {
+          GrantedLease _ = convert(holder, id, mode, true);
+        } catch (LeaseException e) {
+          faults.add(e);
+        }
+      });
     }
     context.tasks().runAll("convert for " + holder, jobs);
     if (!faults.isEmpty()) {

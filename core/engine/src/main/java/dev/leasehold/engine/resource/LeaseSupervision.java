@@ -93,10 +93,9 @@ record LeaseSupervision(
 
   private void report(MemberLockspace lockspace, Stopper.Step step) {
     step.action()
-        .ifPresent(
-            action ->
-                context.notifyListeners(
-                    listener -> listener.holderStopped(lockspace.name(), step.holder(), action)));
+        .ifPresent(action ->
+            context.notifyListeners(
+                listener -> listener.holderStopped(lockspace.name(), step.holder(), action)));
     if (step.stuck()) {
       int pid = step.holder().process().pid();
       context.notifyListeners(listener -> listener.holderStuck(lockspace.name(), pid));

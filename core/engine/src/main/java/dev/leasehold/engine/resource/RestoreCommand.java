@@ -89,10 +89,9 @@ record RestoreCommand(EngineContext context, LeaseFiles files, HolderNotes notes
       return lease.acquire(terms, pause, OwnerWait.Listener.SILENT);
     } catch (AcquireException e) {
       while (e.retract()
-              .filter(
-                  it ->
-                      it.attempt() instanceof Attempt.StillPending still
-                          && !LeaseFiles.isStale(still.cause()))
+              .filter(it ->
+                  it.attempt() instanceof Attempt.StillPending still
+                      && !LeaseFiles.isStale(still.cause()))
               .isPresent()
           && pause.sleep(resource.member().timing().io())) {
         // Another host could otherwise complete our ballot, and nobody would release that lease.

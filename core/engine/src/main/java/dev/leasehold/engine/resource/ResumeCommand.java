@@ -164,14 +164,13 @@ record ResumeCommand(
         List<PendingWrites> former = formerWrites(lease, before, asked);
         Resource resource = context.table().resume(lease, member.get());
         left.remove(lease);
-        jobs.add(
-            () -> {
-              try {
-                find(resource, lease, former);
-              } finally {
-                open.known(lease);
-              }
-            });
+        jobs.add(() -> {
+          try {
+            find(resource, lease, former);
+          } finally {
+            open.known(lease);
+          }
+        });
       }
       context.table().unreserve(ids(leases));
       context.tasks().runAll("resume " + name, jobs);

@@ -76,14 +76,13 @@ record UnsettledLeases(EngineContext context) {
   String message(Resource resource) {
     return resource.pendingWrites().stream()
         .findFirst()
-        .map(
-            left -> {
-              String where = left.mayLandOn();
-              return left.who()
-                  + " has ended, but what it wrote may still reach "
-                  + (where.isEmpty() ? "a disk" : where)
-                  + "; the lease is kept until then";
-            })
+        .map(left -> {
+          String where = left.mayLandOn();
+          return left.who()
+              + " has ended, but what it wrote may still reach "
+              + (where.isEmpty() ? "a disk" : where)
+              + "; the lease is kept until then";
+        })
         .orElse("what its holder wrote has landed just now");
   }
 }

@@ -91,48 +91,45 @@ class HolderTableTest {
 
   @Test
   void theEndOfTheProcessIsToldOnceAndNotForConnections() throws Exception {
-    inTime(
-        () -> {
-          FakeProcesses.FakeProcess process = processes.spawn(10);
-          HolderId byProcess = register(10, Lifetime.PROCESS);
-          register(10, Lifetime.CONNECTION);
-          process.die();
-          time.letPass(Duration.ofSeconds(1));
-          assertThat(ended).containsExactly(byProcess);
-          return true;
-        });
+    inTime(() -> {
+      FakeProcesses.FakeProcess process = processes.spawn(10);
+      HolderId byProcess = register(10, Lifetime.PROCESS);
+      register(10, Lifetime.CONNECTION);
+      process.die();
+      time.letPass(Duration.ofSeconds(1));
+      assertThat(ended).containsExactly(byProcess);
+      return true;
+    });
   }
 
   @Test
   void aProcessThatDiedBeforeItWasWatchedIsToldToo() throws Exception {
-    inTime(
-        () -> {
-          FakeProcesses.FakeProcess process = processes.spawn(10);
-          HolderTable raced = new HolderTable(new Object(), new DyingOnFind(processes, process));
-          raced.register(10, Lifetime.PROCESS, HolderLabel.NONE, ended::add);
-          time.letPass(Duration.ofSeconds(1));
-          assertThat(ended).hasSize(1);
-          return true;
-        });
+    inTime(() -> {
+      FakeProcesses.FakeProcess process = processes.spawn(10);
+      HolderTable raced = new HolderTable(new Object(), new DyingOnFind(processes, process));
+      raced.register(10, Lifetime.PROCESS, HolderLabel.NONE, ended::add);
+      time.letPass(Duration.ofSeconds(1));
+      assertThat(ended).hasSize(1);
+      return true;
+    });
   }
 
   @Test
   void aLaterProcessWithTheSamePidIsAnother() throws Exception {
-    inTime(
-        () -> {
-          FakeProcesses.FakeProcess old = processes.spawn(10);
-          HolderId before = register(10, Lifetime.CONNECTION);
-          old.die();
-          FakeProcesses.FakeProcess reused = processes.spawn(10);
-          HolderId after = register(10, Lifetime.CONNECTION);
-          assertThat(table.sameProcess(before, after)).isFalse();
-          Stopper stopper = new Stopper(table, processes, time);
-          assertThat(stopper.step(before, false)).isPresent();
-          assertThat(reused.alive()).isTrue();
-          assertThat(stopper.step(after, false)).isPresent();
-          assertThat(reused.alive()).isFalse();
-          return true;
-        });
+    inTime(() -> {
+      FakeProcesses.FakeProcess old = processes.spawn(10);
+      HolderId before = register(10, Lifetime.CONNECTION);
+      old.die();
+      FakeProcesses.FakeProcess reused = processes.spawn(10);
+      HolderId after = register(10, Lifetime.CONNECTION);
+      assertThat(table.sameProcess(before, after)).isFalse();
+      Stopper stopper = new Stopper(table, processes, time);
+      assertThat(stopper.step(before, false)).isPresent();
+      assertThat(reused.alive()).isTrue();
+      assertThat(stopper.step(after, false)).isPresent();
+      assertThat(reused.alive()).isFalse();
+      return true;
+    });
   }
 
   @Test

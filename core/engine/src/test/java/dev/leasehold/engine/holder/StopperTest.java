@@ -35,11 +35,10 @@ class StopperTest {
   }
 
   private void inTime(Body body) throws Exception {
-    time.run(
-        () -> {
-          body.run();
-          return true;
-        });
+    time.run(() -> {
+      body.run();
+      return true;
+    });
   }
 
   private void second() {
@@ -48,143 +47,133 @@ class StopperTest {
 
   @Test
   void sigtermThenSigkillOnceASecond() throws Exception {
-    inTime(
-        () -> {
-          HolderId id = holder(10);
-          for (int tick = 0; tick < 10; tick++) {
-            stopper.step(id, GRACEFUL);
-            time.letPass(Duration.ofMillis(200));
-          }
-          assertThat(processes.log()).containsExactly("signal 15 to 10", "signal 15 to 10");
-          stopper.step(id, KILL);
-          assertThat(processes.log().getLast()).isEqualTo("signal 9 to 10");
-        });
+    inTime(() -> {
+      HolderId id = holder(10);
+      for (int tick = 0; tick < 10; tick++) {
+        stopper.step(id, GRACEFUL);
+        time.letPass(Duration.ofMillis(200));
+      }
+      assertThat(processes.log()).containsExactly("signal 15 to 10", "signal 15 to 10");
+      stopper.step(id, KILL);
+      assertThat(processes.log().getLast()).isEqualTo("signal 9 to 10");
+    });
   }
 
   @Test
   void theKillProgramRunsOnceInPlaceOfSigtermAndThenComesSigkill() throws Exception {
-    inTime(
-        () -> {
-          HolderId id = holder(10);
-          table.setKillPath(id, new KillPath("/bin/stop", "a", true));
-          for (int i = 0; i < 5; i++) {
-            stopper.step(id, GRACEFUL);
-            second();
-          }
-          assertThat(processes.log()).containsExactly("run [/bin/stop, a, 10]");
-          stopper.step(id, KILL);
-          assertThat(processes.log().getLast()).isEqualTo("signal 9 to 10");
-        });
+    inTime(() -> {
+      HolderId id = holder(10);
+      table.setKillPath(id, new KillPath("/bin/stop", "a", true));
+      for (int i = 0; i < 5; i++) {
+        stopper.step(id, GRACEFUL);
+        second();
+      }
+      assertThat(processes.log()).containsExactly("run [/bin/stop, a, 10]");
+      stopper.step(id, KILL);
+      assertThat(processes.log().getLast()).isEqualTo("signal 9 to 10");
+    });
   }
 
   @Test
   void restrictionsReplaceOneSignalByTheOther() throws Exception {
-    inTime(
-        () -> {
-          HolderId a = holder(10);
-          HolderId b = holder(11);
-          HolderId c = holder(12);
-          table.restrict(a, NO_SIGKILL);
-          table.restrict(b, NO_SIGTERM);
-          table.restrict(c, NEITHER);
-          stopper.step(a, KILL);
-          stopper.step(b, GRACEFUL);
-          stopper.step(c, KILL);
-          second();
-          stopper.step(c, GRACEFUL);
-          assertThat(processes.log())
-              .containsExactly(
-                  "signal 15 to 10", "signal 9 to 11", "signal 9 to 12", "signal 9 to 12");
-        });
+    inTime(() -> {
+      HolderId a = holder(10);
+      HolderId b = holder(11);
+      HolderId c = holder(12);
+      table.restrict(a, NO_SIGKILL);
+      table.restrict(b, NO_SIGTERM);
+      table.restrict(c, NEITHER);
+      stopper.step(a, KILL);
+      stopper.step(b, GRACEFUL);
+      stopper.step(c, KILL);
+      second();
+      stopper.step(c, GRACEFUL);
+      assertThat(processes.log())
+          .containsExactly("signal 15 to 10", "signal 9 to 11", "signal 9 to 12", "signal 9 to 12");
+    });
   }
 
   @Test
   void afterAHundredAttemptsItIsStuckAndLeftAlone() throws Exception {
-    inTime(
-        () -> {
-          HolderId id = holder(10);
-          int stuck = 0;
-          for (int i = 0; i < 150; i++) {
-            Optional<Stopper.Step> step = stopper.step(id, KILL);
-            stuck += step.filter(Stopper.Step::stuck).isPresent() ? 1 : 0;
-            second();
-          }
-          assertThat(processes.log()).hasSize(Stopper.MAX_ATTEMPTS);
-          assertThat(stuck).isEqualTo(1);
-        });
+    inTime(() -> {
+      HolderId id = holder(10);
+      int stuck = 0;
+      for (int i = 0; i < 150; i++) {
+        Optional<Stopper.Step> step = stopper.step(id, KILL);
+        stuck += step.filter(Stopper.Step::stuck).isPresent() ? 1 : 0;
+        second();
+      }
+      assertThat(processes.log()).hasSize(Stopper.MAX_ATTEMPTS);
+      assertThat(stuck).isEqualTo(1);
+    });
   }
 
   @Test
   void aLongGracefulPhaseLeavesAllAttemptsToKill() throws Exception {
-    inTime(
-        () -> {
-          HolderId id = holder(10);
-          for (int i = 0; i < 150; i++) {
-            Optional<Stopper.Step> step = stopper.step(id, GRACEFUL);
-            assertThat(step.filter(Stopper.Step::stuck)).isEmpty();
-            second();
-          }
-          assertThat(processes.log()).hasSize(Stopper.MAX_ATTEMPTS).containsOnly("signal 15 to 10");
-          for (int i = 0; i < 150; i++) {
-            stopper.step(id, KILL);
-            second();
-          }
-          assertThat(processes.log())
-              .hasSize(2 * Stopper.MAX_ATTEMPTS)
-              .endsWith("signal 9 to 10", "signal 9 to 10");
-        });
+    inTime(() -> {
+      HolderId id = holder(10);
+      for (int i = 0; i < 150; i++) {
+        Optional<Stopper.Step> step = stopper.step(id, GRACEFUL);
+        assertThat(step.filter(Stopper.Step::stuck)).isEmpty();
+        second();
+      }
+      assertThat(processes.log()).hasSize(Stopper.MAX_ATTEMPTS).containsOnly("signal 15 to 10");
+      for (int i = 0; i < 150; i++) {
+        stopper.step(id, KILL);
+        second();
+      }
+      assertThat(processes.log())
+          .hasSize(2 * Stopper.MAX_ATTEMPTS)
+          .endsWith("signal 9 to 10", "signal 9 to 10");
+    });
   }
 
   @Test
   void whileItIsBeingStoppedItCannotAcquireButEverythingElse() throws Exception {
-    inTime(
-        () -> {
-          HolderId id = holder(10);
-          stopper.step(id, GRACEFUL);
-          assertThatThrownBy(() -> table.begin(id, true))
-              .isInstanceOfSatisfying(
-                  LeaseException.class, e -> assertThat(e.code()).isEqualTo(ErrorCode.EBUSY));
-          table.begin(id, false);
-          table.end(id);
-          stopper.cancelStop(id);
-          table.begin(id, true);
-        });
+    inTime(() -> {
+      HolderId id = holder(10);
+      stopper.step(id, GRACEFUL);
+      assertThatThrownBy(() -> table.begin(id, true))
+          .isInstanceOfSatisfying(
+              LeaseException.class, e -> assertThat(e.code()).isEqualTo(ErrorCode.EBUSY));
+      table.begin(id, false);
+      table.end(id);
+      stopper.cancelStop(id);
+      table.begin(id, true);
+    });
   }
 
   @Test
   void aHolderThatHasEndedIsNotSignalled() throws Exception {
-    inTime(
-        () -> {
-          HolderId id = holder(10);
-          table.markEnded(id);
-          assertThat(stopper.step(id, KILL)).isEmpty();
-          stopper.requested(id, true, Optional.empty(), Restrictions.NONE);
-          assertThat(processes.log()).isEmpty();
-        });
+    inTime(() -> {
+      HolderId id = holder(10);
+      table.markEnded(id);
+      assertThat(stopper.step(id, KILL)).isEmpty();
+      stopper.requested(id, true, Optional.empty(), Restrictions.NONE);
+      assertThat(processes.log()).isEmpty();
+    });
   }
 
   @Test
   void aForceRequestIsSigkillOrSigterm() throws Exception {
-    inTime(
-        () -> {
-          HolderId id = holder(10);
-          stopper.requested(id, true, Optional.of(new KillPath("/x", "", true)), Restrictions.NONE);
-          stopper.requested(id, true, Optional.empty(), NO_SIGKILL);
-          assertThat(processes.log()).containsExactly("signal 9 to 10", "signal 15 to 10");
-        });
+    inTime(() -> {
+      HolderId id = holder(10);
+      stopper.requested(id, true, Optional.of(new KillPath("/x", "", true)), Restrictions.NONE);
+      stopper.requested(id, true, Optional.empty(), NO_SIGKILL);
+      assertThat(processes.log()).containsExactly("signal 9 to 10", "signal 15 to 10");
+    });
   }
 
   @Test
   void aGracefulRequestIsTheKillProgramWithoutPidOrSigtermOrSigkill() throws Exception {
-    inTime(
-        () -> {
-          HolderId id = holder(10);
-          Optional<KillPath> path = Optional.of(new KillPath("/x", "a", true));
-          stopper.requested(id, false, path, Restrictions.NONE);
-          stopper.requested(id, false, Optional.empty(), Restrictions.NONE);
-          stopper.requested(id, false, Optional.empty(), NO_SIGTERM);
-          assertThat(processes.log())
-              .containsExactly("run [/x, a]", "signal 15 to 10", "signal 9 to 10");
-        });
+    inTime(() -> {
+      HolderId id = holder(10);
+      Optional<KillPath> path = Optional.of(new KillPath("/x", "a", true));
+      stopper.requested(id, false, path, Restrictions.NONE);
+      stopper.requested(id, false, Optional.empty(), Restrictions.NONE);
+      stopper.requested(id, false, Optional.empty(), NO_SIGTERM);
+      assertThat(processes.log())
+          .containsExactly("run [/x, a]", "signal 15 to 10", "signal 9 to 10");
+    });
   }
 }

@@ -19,51 +19,48 @@ class AreaTest {
 
   @Test
   void whatIsFormattedCanBeReadAndJoined() {
-    Lab.run(
-        lab -> {
-          TestHost host = lab.host("a");
-          lab.storage.create("/new", new byte[2 << 20]);
-          host.lockspaces.formatLockspace(
-              new LockspaceFormat(Name.of("NEW"), "/new", 1 << 20, Geometry.SECTOR_512, 2));
-          assertThat(read(host, "/new", 1 << 20, 0, "NEW"))
-              .isEqualTo(
-                  new LockspaceOnDisk(
-                      Name.of("NEW"), Geometry.SECTOR_512, 2, 0, 0, false, Optional.empty()));
-          assertThat(read(host, "/new", 1 << 20, 2000, "").ioTimeout()).isEqualTo(2);
-          host.lockspaces.addLockspace(
-              new LockspaceSpec(Name.of("NEW"), 5, "/new", 1 << 20),
-              dev.leasehold.engine.JoinOptions.DEFAULT.withIoTimeout(2));
-          assertThat(
-                  codeOf(
-                      () ->
-                          host.lockspaces.formatLockspace(
-                              new LockspaceFormat(
-                                  Name.of("NEW"), "/new", 1 << 20, Geometry.SECTOR_512, 2))))
-              .isEqualTo(ErrorCode.EBUSY);
-          assertThat(lab.storage.openStores()).isEqualTo(1);
-        });
+    Lab.run(lab -> {
+      TestHost host = lab.host("a");
+      lab.storage.create("/new", new byte[2 << 20]);
+      host.lockspaces.formatLockspace(
+          new LockspaceFormat(Name.of("NEW"), "/new", 1 << 20, Geometry.SECTOR_512, 2));
+      assertThat(read(host, "/new", 1 << 20, 0, "NEW"))
+          .isEqualTo(
+              new LockspaceOnDisk(
+                  Name.of("NEW"), Geometry.SECTOR_512, 2, 0, 0, false, Optional.empty()));
+      assertThat(read(host, "/new", 1 << 20, 2000, "").ioTimeout()).isEqualTo(2);
+      host.lockspaces.addLockspace(
+          new LockspaceSpec(Name.of("NEW"), 5, "/new", 1 << 20),
+          dev.leasehold.engine.JoinOptions.DEFAULT.withIoTimeout(2));
+      assertThat(
+              codeOf(() ->
+                  host.lockspaces.formatLockspace(
+                      new LockspaceFormat(
+                          Name.of("NEW"), "/new", 1 << 20, Geometry.SECTOR_512, 2))))
+          .isEqualTo(ErrorCode.EBUSY);
+      assertThat(lab.storage.openStores()).isEqualTo(1);
+    });
   }
 
   @Test
   void aNewFileAppearsOnceAndIsNeverOverwritten() {
-    Lab.run(
-        lab -> {
-          TestHost host = lab.host("a");
-          LockspaceFormat format =
-              new LockspaceFormat(Name.of("NEW"), "/new", 0, Geometry.SECTOR_512, 2);
-          assertThat(host.lockspaces.createLockspace(format)).isTrue();
-          assertThat(lab.storage.content("/new")).isEqualTo(Lab.area(Name.of("NEW"), 2));
-          host.lockspaces.addLockspace(
-              LockspaceSpec.of("NEW", 1, "/new"),
-              dev.leasehold.engine.JoinOptions.DEFAULT.withIoTimeout(2));
-          assertThat(host.lockspaces.createLockspace(format)).isFalse();
-          assertThat(host.lockspaces.find(Name.of("NEW"))).isPresent();
-          lab.storage.once(op -> op.path().equals("/eio"), Fault.EIO);
-          assertThat(codeOf(() -> create(host, "/eio", 0))).isEqualTo(ErrorCode.EIO);
-          lab.storage.once(op -> op.path().equals("/hang"), Fault.HANG);
-          assertThat(codeOf(() -> create(host, "/hang", 0))).isEqualTo(ErrorCode.AIO_TIMEOUT);
-          assertThat(codeOf(() -> create(host, "/offset", 512))).isEqualTo(ErrorCode.EINVAL);
-        });
+    Lab.run(lab -> {
+      TestHost host = lab.host("a");
+      LockspaceFormat format =
+          new LockspaceFormat(Name.of("NEW"), "/new", 0, Geometry.SECTOR_512, 2);
+      assertThat(host.lockspaces.createLockspace(format)).isTrue();
+      assertThat(lab.storage.content("/new")).isEqualTo(Lab.area(Name.of("NEW"), 2));
+      host.lockspaces.addLockspace(
+          LockspaceSpec.of("NEW", 1, "/new"),
+          dev.leasehold.engine.JoinOptions.DEFAULT.withIoTimeout(2));
+      assertThat(host.lockspaces.createLockspace(format)).isFalse();
+      assertThat(host.lockspaces.find(Name.of("NEW"))).isPresent();
+      lab.storage.once(op -> op.path().equals("/eio"), Fault.EIO);
+      assertThat(codeOf(() -> create(host, "/eio", 0))).isEqualTo(ErrorCode.EIO);
+      lab.storage.once(op -> op.path().equals("/hang"), Fault.HANG);
+      assertThat(codeOf(() -> create(host, "/hang", 0))).isEqualTo(ErrorCode.AIO_TIMEOUT);
+      assertThat(codeOf(() -> create(host, "/offset", 512))).isEqualTo(ErrorCode.EINVAL);
+    });
   }
 
   private static void create(TestHost host, String path, long offset)
@@ -80,23 +77,20 @@ class AreaTest {
 
   @Test
   void refusesWhatCannotBeReadOrFormatted() {
-    Lab.run(
-        lab -> {
-          TestHost host = lab.host("a");
-          lab.storage.create("/zero", new byte[1 << 20]);
-          assertThat(codeOf(() -> readCode(host, "/missing", 1, "LS"))).isEqualTo(ErrorCode.ENODEV);
-          assertThat(codeOf(() -> readCode(host, "", 1, "LS"))).isEqualTo(ErrorCode.ENODEV);
-          assertThat(codeOf(() -> readCode(host, "/zero", 1, "LS")))
-              .isEqualTo(ErrorCode.LEADER_MAGIC);
-          assertThat(codeOf(() -> readCode(host, Lab.PATH, 1, "other")))
-              .isEqualTo(ErrorCode.LEADER_LOCKSPACE);
-          assertThat(codeOf(() -> readCode(host, Lab.PATH, 2001, "LS")))
-              .isEqualTo(ErrorCode.EINVAL);
-          assertThat(codeOf(() -> format(host, "/missing", 0))).isEqualTo(ErrorCode.ENODEV);
-          assertThat(codeOf(() -> format(host, "/zero", 512))).isEqualTo(ErrorCode.EINVAL);
-          assertThat(codeOf(() -> format(host, "/zero", 1 << 20))).isEqualTo(ErrorCode.EMSGSIZE);
-          assertThat(lab.storage.openStores()).isZero();
-        });
+    Lab.run(lab -> {
+      TestHost host = lab.host("a");
+      lab.storage.create("/zero", new byte[1 << 20]);
+      assertThat(codeOf(() -> readCode(host, "/missing", 1, "LS"))).isEqualTo(ErrorCode.ENODEV);
+      assertThat(codeOf(() -> readCode(host, "", 1, "LS"))).isEqualTo(ErrorCode.ENODEV);
+      assertThat(codeOf(() -> readCode(host, "/zero", 1, "LS"))).isEqualTo(ErrorCode.LEADER_MAGIC);
+      assertThat(codeOf(() -> readCode(host, Lab.PATH, 1, "other")))
+          .isEqualTo(ErrorCode.LEADER_LOCKSPACE);
+      assertThat(codeOf(() -> readCode(host, Lab.PATH, 2001, "LS"))).isEqualTo(ErrorCode.EINVAL);
+      assertThat(codeOf(() -> format(host, "/missing", 0))).isEqualTo(ErrorCode.ENODEV);
+      assertThat(codeOf(() -> format(host, "/zero", 512))).isEqualTo(ErrorCode.EINVAL);
+      assertThat(codeOf(() -> format(host, "/zero", 1 << 20))).isEqualTo(ErrorCode.EMSGSIZE);
+      assertThat(lab.storage.openStores()).isZero();
+    });
   }
 
   private static void readCode(TestHost host, String path, long hostId, String name)

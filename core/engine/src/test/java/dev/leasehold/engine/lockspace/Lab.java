@@ -44,15 +44,14 @@ final class Lab {
   static void run(long seed, Body body) {
     Lab lab = new Lab(seed);
     try {
-      lab.time.run(
-          () -> {
-            try {
-              body.run(lab);
-            } finally {
-              lab.end();
-            }
-            return true;
-          });
+      lab.time.run(() -> {
+        try {
+          body.run(lab);
+        } finally {
+          lab.end();
+        }
+        return true;
+      });
     } catch (Exception | AssertionError e) {
       throw new AssertionError("with seed " + seed + ": " + e.getMessage(), e);
     }

@@ -56,127 +56,120 @@ class ResumeLockspaceTest {
 
   @Test
   void whoeverCannotRenewAfterARestartStopsItsHoldersAsOneThatRanOn() {
-    Lab.run(
-        lab -> {
-          lab.sleep(100);
-          TestHost host = lab.host("a", 5);
-          host.holders.inUse = true;
-          DeltaHold noted = renewal(lab, host);
-          lab.sleep(4);
-          lab.storage.always(Lab.writes("a"), Fault.VANISH);
-          lab.time.start("join", () -> codeOf(() -> host.join(1, from(noted))));
-          lab.sleep(20);
-          assertStopped(host, noted);
-        });
+    Lab.run(lab -> {
+      lab.sleep(100);
+      TestHost host = lab.host("a", 5);
+      host.holders.inUse = true;
+      DeltaHold noted = renewal(lab, host);
+      lab.sleep(4);
+      lab.storage.always(Lab.writes("a"), Fault.VANISH);
+      lab.time.start("join", () -> codeOf(() -> host.join(1, from(noted))));
+      lab.sleep(20);
+      assertStopped(host, noted);
+    });
   }
 
   /** Each call that hangs takes only what is left of the time. */
   @Test
   void whoeverCannotEvenReadDoesSo() {
     for (Op.Kind kind : List.of(Op.Kind.OPEN, Op.Kind.READ)) {
-      Lab.run(
-          lab -> {
-            lab.sleep(100);
-            TestHost host = lab.host("a", 5);
-            host.holders.inUse = true;
-            DeltaHold noted = renewal(lab, host);
-            lab.sleep(3.3);
-            lab.storage.always(op -> op.kind() == kind, Fault.VANISH);
-            lab.time.start("join", () -> codeOf(() -> host.join(1, from(noted))));
-            lab.sleep(20);
-            assertStopped(host, noted);
-            lab.storage.heal();
-            lab.storage.unhang();
-            lab.sleep(1);
-            assertThat(host.lockspaces.all()).isEmpty();
-            long start = lab.time.bootNanos();
-            assertThat(host.join(1, 1).generation()).isEqualTo(noted.member().generation() + 1);
-            assertThat(lab.since(start)).as("it knows its own record").isLessThan(12);
-          });
+      Lab.run(lab -> {
+        lab.sleep(100);
+        TestHost host = lab.host("a", 5);
+        host.holders.inUse = true;
+        DeltaHold noted = renewal(lab, host);
+        lab.sleep(3.3);
+        lab.storage.always(op -> op.kind() == kind, Fault.VANISH);
+        lab.time.start("join", () -> codeOf(() -> host.join(1, from(noted))));
+        lab.sleep(20);
+        assertStopped(host, noted);
+        lab.storage.heal();
+        lab.storage.unhang();
+        lab.sleep(1);
+        assertThat(host.lockspaces.all()).isEmpty();
+        long start = lab.time.bootNanos();
+        assertThat(host.join(1, 1).generation()).isEqualTo(noted.member().generation() + 1);
+        assertThat(lab.since(start)).as("it knows its own record").isLessThan(12);
+      });
     }
   }
 
   @Test
   void renewsAtOnceAndKeepsItsGeneration() {
-    Lab.run(
-        lab -> {
-          lab.sleep(100);
-          TestHost host = lab.host("a", 5);
-          DeltaHold noted = renewal(lab, host);
-          lab.sleep(1.5);
-          assertThat(host.join(1, from(noted)).generation()).isEqualTo(noted.member().generation());
-          lab.sleep(0.1);
-          assertThat(host.heard("renewed")).hasSize(1);
-          assertThat(lab.record(1).timestamp()).isEqualTo(noted.timestamp() + 1);
-        });
+    Lab.run(lab -> {
+      lab.sleep(100);
+      TestHost host = lab.host("a", 5);
+      DeltaHold noted = renewal(lab, host);
+      lab.sleep(1.5);
+      assertThat(host.join(1, from(noted)).generation()).isEqualTo(noted.member().generation());
+      lab.sleep(0.1);
+      assertThat(host.heard("renewed")).hasSize(1);
+      assertThat(lab.record(1).timestamp()).isEqualTo(noted.timestamp() + 1);
+    });
   }
 
   /** The journal was full: the disk knows better. */
   @Test
   void aYoungRecordCountsHoweverOldTheNoteIs() {
-    Lab.run(
-        lab -> {
-          lab.sleep(100);
-          TestHost host = lab.host("a", 5);
-          DeltaHold noted = renewal(lab, host);
-          lab.sleep(200);
-          DeltaHold last = renewal(lab, host);
-          lab.overwrite(
-              1, record -> record.toBuilder().ownerGeneration(noted.member().generation()).build());
-          lab.sleep(2);
-          assertThat(host.join(1, from(noted)).generation()).isEqualTo(noted.member().generation());
-          lab.sleep(0.1);
-          assertThat(lab.record(1).timestamp()).isEqualTo(last.timestamp() + 2);
-          assertThat(host.heard("lost")).isEmpty();
-        });
+    Lab.run(lab -> {
+      lab.sleep(100);
+      TestHost host = lab.host("a", 5);
+      DeltaHold noted = renewal(lab, host);
+      lab.sleep(200);
+      DeltaHold last = renewal(lab, host);
+      lab.overwrite(
+          1, record -> record.toBuilder().ownerGeneration(noted.member().generation()).build());
+      lab.sleep(2);
+      assertThat(host.join(1, from(noted)).generation()).isEqualTo(noted.member().generation());
+      lab.sleep(0.1);
+      assertThat(lab.record(1).timestamp()).isEqualTo(last.timestamp() + 2);
+      assertThat(host.heard("lost")).isEmpty();
+    });
   }
 
   @Test
   void holdersOfALeaseThatRanOutLongAgoAreKilledAtOnceAndNothingIsRenewed() {
-    Lab.run(
-        lab -> {
-          lab.sleep(100);
-          TestHost host = lab.host("a", 5);
-          host.holders.inUse = true;
-          DeltaHold noted = renewal(lab, host);
-          lab.sleep(200);
-          assertThat(host.join(1, from(noted)).dead()).isTrue();
-          lab.sleep(0.1);
-          assertThat(host.holders.steps(KillPhase.KILL)).isNotEmpty();
-          assertThat(host.holders.steps(KillPhase.GRACEFUL)).isEmpty();
-          assertThat(lab.record(1).timestamp()).isEqualTo(noted.timestamp());
-          assertThat(codeOf(() -> host.join(1, 1))).isNotEqualTo(ErrorCode.OK);
-        });
+    Lab.run(lab -> {
+      lab.sleep(100);
+      TestHost host = lab.host("a", 5);
+      host.holders.inUse = true;
+      DeltaHold noted = renewal(lab, host);
+      lab.sleep(200);
+      assertThat(host.join(1, from(noted)).dead()).isTrue();
+      lab.sleep(0.1);
+      assertThat(host.holders.steps(KillPhase.KILL)).isNotEmpty();
+      assertThat(host.holders.steps(KillPhase.GRACEFUL)).isEmpty();
+      assertThat(lab.record(1).timestamp()).isEqualTo(noted.timestamp());
+      assertThat(codeOf(() -> host.join(1, 1))).isNotEqualTo(ErrorCode.OK);
+    });
   }
 
   /** Another host has our host id: whoever has leases by it may not be alone with his disk. */
   @Test
   void holdersAreKilledAtOnceIfTheRecordIsNotOurs() {
-    Lab.run(
-        lab -> {
-          lab.sleep(100);
-          TestHost host = lab.host("a", 5);
-          host.holders.inUse = true;
-          DeltaHold noted = renewal(lab, host);
-          lab.overwrite(1, record -> record.deltaAcquired(1, Name.ofOwner("b"), 1, 1));
-          lab.sleep(2);
-          assertThat(host.join(1, from(noted)).dead()).isTrue();
-          lab.sleep(0.1);
-          assertThat(host.heard("lost CORRUPT")).hasSize(1);
-          assertThat(host.holders.steps(KillPhase.KILL)).isNotEmpty();
-        });
+    Lab.run(lab -> {
+      lab.sleep(100);
+      TestHost host = lab.host("a", 5);
+      host.holders.inUse = true;
+      DeltaHold noted = renewal(lab, host);
+      lab.overwrite(1, record -> record.deltaAcquired(1, Name.ofOwner("b"), 1, 1));
+      lab.sleep(2);
+      assertThat(host.join(1, from(noted)).dead()).isTrue();
+      lab.sleep(0.1);
+      assertThat(host.heard("lost CORRUPT")).hasSize(1);
+      assertThat(host.holders.steps(KillPhase.KILL)).isNotEmpty();
+    });
   }
 
   /** Joined anew, it would have a new generation, and its leases were free for everybody. */
   @Test
   void nobodyElseJoinsWhatIsToBeResumed() {
-    Lab.run(
-        lab -> {
-          lab.sleep(100);
-          TestHost host = lab.host("a", 5);
-          host.table.expect(List.of(Lab.NAME));
-          assertThat(codeOf(() -> host.join(1, 1))).isEqualTo(ErrorCode.EINPROGRESS);
-          assertThat(host.join(1, from(renewal(lab, host))).dead()).isFalse();
-        });
+    Lab.run(lab -> {
+      lab.sleep(100);
+      TestHost host = lab.host("a", 5);
+      host.table.expect(List.of(Lab.NAME));
+      assertThat(codeOf(() -> host.join(1, 1))).isEqualTo(ErrorCode.EINPROGRESS);
+      assertThat(host.join(1, from(renewal(lab, host))).dead()).isFalse();
+    });
   }
 }

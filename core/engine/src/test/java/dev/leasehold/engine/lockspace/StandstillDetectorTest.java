@@ -50,27 +50,25 @@ class StandstillDetectorTest {
 
   @Test
   void aShortPauseCostsNothing() {
-    Lab.run(
-        lab -> {
-          TestHost paused = member(lab, "a", 1);
-          member(lab, "b", 2);
-          lab.sleep(20);
-          pauseAtTheNextRenewal(lab, paused, 3);
-          assertThat(paused.heard("lost")).isEmpty();
-        });
+    Lab.run(lab -> {
+      TestHost paused = member(lab, "a", 1);
+      member(lab, "b", 2);
+      lab.sleep(20);
+      pauseAtTheNextRenewal(lab, paused, 3);
+      assertThat(paused.heard("lost")).isEmpty();
+    });
   }
 
   @Test
   void aMachineThatNobodyCanPauseIsNotMovedByTheClocksOfOthers() {
-    Lab.run(
-        lab -> {
-          TestHost host = member(lab, "a", 1);
-          host.clock.isBareMetal();
-          member(lab, "b", 2);
-          lab.sleep(20);
-          pauseAtTheNextRenewal(lab, host, 100);
-          assertThat(host.heard("lost")).isEmpty();
-        });
+    Lab.run(lab -> {
+      TestHost host = member(lab, "a", 1);
+      host.clock.isBareMetal();
+      member(lab, "b", 2);
+      lab.sleep(20);
+      pauseAtTheNextRenewal(lab, host, 100);
+      assertThat(host.heard("lost")).isEmpty();
+    });
   }
 
   @Test

@@ -70,16 +70,15 @@ final class WitnessLab {
   }
 
   static void run(Body body) {
-    Lab.run(
-        lab -> {
-          WitnessLab site = new WitnessLab(lab);
-          try {
-            body.run(site);
-          } finally {
-            lab.storage.heal();
-            site.all.forEach(TestHost::end);
-          }
-        });
+    Lab.run(lab -> {
+      WitnessLab site = new WitnessLab(lab);
+      try {
+        body.run(site);
+      } finally {
+        lab.storage.heal();
+        site.all.forEach(TestHost::end);
+      }
+    });
   }
 
   /** Starts a daemon on the machine that the first letter of its name stands for. */

@@ -79,114 +79,109 @@ class AllOrNothingTest {
 
   @Test
   void aRefusalDoesNotWaitForTheDeadOwnerOfAnother() throws Exception {
-    World.run(
-        world -> {
-          world.format("a", "b");
-          FakeHost dead = world.host(2);
-          dead.granted(dead.holder(20), exclusive("a"));
-          FakeHost alive = world.host(3);
-          alive.granted(alive.holder(30), exclusive("b"));
-          dead.die();
-          FakeHost host = world.host(1);
-          HolderId holder = host.holder(10);
-          long before = world.time.bootNanos();
-          Refusal refusal = host.refused(holder, ErrorCode.ACQUIRE_IDLIVE, requests("a", "b"));
-          assertThat(refusal.index()).hasValue(1);
-          assertThat(Duration.ofNanos(world.time.bootNanos() - before))
-              .isLessThan(Duration.ofSeconds(30));
-          host.assertClean();
-        });
+    World.run(world -> {
+      world.format("a", "b");
+      FakeHost dead = world.host(2);
+      dead.granted(dead.holder(20), exclusive("a"));
+      FakeHost alive = world.host(3);
+      alive.granted(alive.holder(30), exclusive("b"));
+      dead.die();
+      FakeHost host = world.host(1);
+      HolderId holder = host.holder(10);
+      long before = world.time.bootNanos();
+      Refusal refusal = host.refused(holder, ErrorCode.ACQUIRE_IDLIVE, requests("a", "b"));
+      assertThat(refusal.index()).hasValue(1);
+      assertThat(Duration.ofNanos(world.time.bootNanos() - before))
+          .isLessThan(Duration.ofSeconds(30));
+      host.assertClean();
+    });
   }
 
   @Test
   void independentLeasesGoToTheDiskSideBySide() throws Exception {
-    World.run(
-        world -> {
-          String[] names = IntStream.range(0, 12).mapToObj(i -> "r" + i).toArray(String[]::new);
-          world.format(names);
-          world.storage.latency(Duration.ofMillis(100));
-          FakeHost host = world.host(1);
-          HolderId holder = host.holder(10);
-          long start = world.time.bootNanos();
-          host.granted(holder, exclusive("r0"));
-          long one = world.time.bootNanos() - start;
-          host.release(holder, "r0");
-          start = world.time.bootNanos();
-          host.granted(holder, requests(names));
-          long twelve = world.time.bootNanos() - start;
-          assertThat(twelve).isLessThan(one * 3 / 2);
-          assertThat(host.holds(holder)).containsExactly(names);
-        });
+    World.run(world -> {
+      String[] names = IntStream.range(0, 12).mapToObj(i -> "r" + i).toArray(String[]::new);
+      world.format(names);
+      world.storage.latency(Duration.ofMillis(100));
+      FakeHost host = world.host(1);
+      HolderId holder = host.holder(10);
+      long start = world.time.bootNanos();
+      host.granted(holder, exclusive("r0"));
+      long one = world.time.bootNanos() - start;
+      host.release(holder, "r0");
+      start = world.time.bootNanos();
+      host.granted(holder, requests(names));
+      long twelve = world.time.bootNanos() - start;
+      assertThat(twelve).isLessThan(one * 3 / 2);
+      assertThat(host.holds(holder)).containsExactly(names);
+    });
   }
 
   @Test
   void storageThatBlocksOneLeaseDoesNotStopTheOthers() throws Exception {
-    World.run(
-        world -> {
-          world.format("a", "b", "c");
-          FakeHost host = world.host(1);
-          HolderId holder = host.holder(10);
-          world.storage.always(op -> op.path().equals(World.path("b")), Fault.HANG);
-          Tasks.Task task =
-              world.time.start(
-                  "acquire",
-                  () -> host.refused(holder, ErrorCode.AIO_TIMEOUT, requests("a", "b", "c")));
-          world.pass(1);
-          world.assertOwner("a", host);
-          world.assertOwner("c", host);
-          HolderId other = host.holder(11);
-          world.format("d");
-          host.granted(other, exclusive("d"));
-          assertThat(task.join(Duration.ofSeconds(100))).isTrue();
-          world.assertFree("a", "c");
-        });
+    World.run(world -> {
+      world.format("a", "b", "c");
+      FakeHost host = world.host(1);
+      HolderId holder = host.holder(10);
+      world.storage.always(op -> op.path().equals(World.path("b")), Fault.HANG);
+      Tasks.Task task =
+          world.time.start(
+              "acquire",
+              () -> host.refused(holder, ErrorCode.AIO_TIMEOUT, requests("a", "b", "c")));
+      world.pass(1);
+      world.assertOwner("a", host);
+      world.assertOwner("c", host);
+      HolderId other = host.holder(11);
+      world.format("d");
+      host.granted(other, exclusive("d"));
+      assertThat(task.join(Duration.ofSeconds(100))).isTrue();
+      world.assertFree("a", "c");
+    });
   }
 
   @Test
   void argumentsAndLockspacesAreCheckedBeforeAnyIo() throws Exception {
-    World.run(
-        world -> {
-          world.format("a");
-          FakeHost host = world.host(1);
-          HolderId holder = host.holder(10);
-          ResourceLocation nowhere = new ResourceLocation(World.id("x"), List.of());
-          ResourceLocation five =
-              new ResourceLocation(
-                  World.id("x"), java.util.Collections.nCopies(5, DiskLocation.of("/x")));
+    World.run(world -> {
+      world.format("a");
+      FakeHost host = world.host(1);
+      HolderId holder = host.holder(10);
+      ResourceLocation nowhere = new ResourceLocation(World.id("x"), List.of());
+      ResourceLocation five =
+          new ResourceLocation(
+              World.id("x"), java.util.Collections.nCopies(5, DiskLocation.of("/x")));
+      host.refused(
+          holder,
+          ErrorCode.ERANGE,
+          exclusive("a"),
+          LeaseRequest.of(nowhere, dev.leasehold.lease.HoldMode.EXCLUSIVE));
+      host.refused(
+          holder,
+          ErrorCode.ERANGE,
+          exclusive("a"),
+          LeaseRequest.of(five, dev.leasehold.lease.HoldMode.EXCLUSIVE));
+      ResourceLocation elsewhere =
+          ResourceLocation.of(ResourceId.of("OTHER", "x"), DiskLocation.of("/x"));
+      Refusal refusal =
           host.refused(
               holder,
-              ErrorCode.ERANGE,
+              ErrorCode.ENOSPC,
               exclusive("a"),
-              LeaseRequest.of(nowhere, dev.leasehold.lease.HoldMode.EXCLUSIVE));
-          host.refused(
-              holder,
-              ErrorCode.ERANGE,
-              exclusive("a"),
-              LeaseRequest.of(five, dev.leasehold.lease.HoldMode.EXCLUSIVE));
-          ResourceLocation elsewhere =
-              ResourceLocation.of(ResourceId.of("OTHER", "x"), DiskLocation.of("/x"));
-          Refusal refusal =
-              host.refused(
-                  holder,
-                  ErrorCode.ENOSPC,
-                  exclusive("a"),
-                  LeaseRequest.of(elsewhere, dev.leasehold.lease.HoldMode.EXCLUSIVE));
-          assertThat(refusal.index()).hasValue(1);
-          host.lockspace.kill();
-          host.refused(holder, ErrorCode.ENOSPC, exclusive("a"));
-          assertThat(world.storage.log()).isEmpty();
-          host.assertClean();
-        });
+              LeaseRequest.of(elsewhere, dev.leasehold.lease.HoldMode.EXCLUSIVE));
+      assertThat(refusal.index()).hasValue(1);
+      host.lockspace.kill();
+      host.refused(holder, ErrorCode.ENOSPC, exclusive("a"));
+      assertThat(world.storage.log()).isEmpty();
+      host.assertClean();
+    });
   }
 
   private static void breaksOff(World world, FakeHost host, boolean silently) {
-    world.storage.faults(
-        op -> {
-          if (op.kind() == Op.Kind.READ && op.path().equals(World.path("b"))) {
-            throw new LinkageError("played");
-          }
-          return Fault.NONE;
-        });
+    world.storage.faults(op -> {
+      if (op.kind() == Op.Kind.READ && op.path().equals(World.path("b"))) {
+        throw new LinkageError("played");
+      }
+      return Fault.NONE;
+    });
     host.onNote =
         () -> {
           if (silently) {
@@ -210,73 +205,67 @@ class AllOrNothingTest {
   @ParameterizedTest
   @ValueSource(strings = {"b", "a b", "b a"})
   void aFaultOfOurOwnIsARefusal(String names) throws Exception {
-    World.run(
-        world -> {
-          world.format("a", "b");
-          FakeHost host = world.host(1);
-          HolderId holder = host.holder(10);
-          breaksOff(world, host, false);
-          Refusal refusal = host.refused(holder, ErrorCode.ERROR, requests(names.split(" ")));
-          assertThat(refusal.message()).contains("LS:b");
-          assertNothingIsLeft(world, host, holder);
-        });
+    World.run(world -> {
+      world.format("a", "b");
+      FakeHost host = world.host(1);
+      HolderId holder = host.holder(10);
+      breaksOff(world, host, false);
+      Refusal refusal = host.refused(holder, ErrorCode.ERROR, requests(names.split(" ")));
+      assertThat(refusal.message()).contains("LS:b");
+      assertNothingIsLeft(world, host, holder);
+    });
   }
 
   @Test
   void anAcquisitionThatEndsWithoutAResultIsNoLease() {
-    assertThatThrownBy(
-            () ->
-                World.run(
-                    world -> {
-                      world.format("a", "b");
-                      FakeHost host = world.host(1);
-                      HolderId holder = host.holder(10);
-                      breaksOff(world, host, true);
-                      Refusal refusal = host.refused(holder, ErrorCode.ERROR, requests("a", "b"));
-                      assertThat(refusal.index()).hasValue(1);
-                      assertNothingIsLeft(world, host, holder);
-                    }))
+    assertThatThrownBy(() ->
+            World.run(world -> {
+              world.format("a", "b");
+              FakeHost host = world.host(1);
+              HolderId holder = host.holder(10);
+              breaksOff(world, host, true);
+              Refusal refusal = host.refused(holder, ErrorCode.ERROR, requests("a", "b"));
+              assertThat(refusal.index()).hasValue(1);
+              assertNothingIsLeft(world, host, holder);
+            }))
         // All of the above held; the world only tells that a task of it broke off.
         .hasMessageContaining("a task failed");
   }
 
   @Test
   void aCommandThatBreaksOffIsUndone() throws Exception {
-    World.run(
-        world -> {
-          world.format("a", "b");
-          FakeHost host = world.host(1);
-          HolderId holder = host.holder(10);
-          breaksOff(world, host, true);
-          assertThatThrownBy(() -> host.acquire(holder, exclusive("b")))
-              .isInstanceOf(LinkageError.class);
-          assertNothingIsLeft(world, host, holder);
-        });
+    World.run(world -> {
+      world.format("a", "b");
+      FakeHost host = world.host(1);
+      HolderId holder = host.holder(10);
+      breaksOff(world, host, true);
+      assertThatThrownBy(() -> host.acquire(holder, exclusive("b")))
+          .isInstanceOf(LinkageError.class);
+      assertNothingIsLeft(world, host, holder);
+    });
   }
 
   @Test
   void anEmptyRequestIsGranted() throws Exception {
-    World.run(
-        world -> {
-          FakeHost host = world.host(1);
-          assertThat(host.granted(host.holder(10))).isEmpty();
-        });
+    World.run(world -> {
+      FakeHost host = world.host(1);
+      assertThat(host.granted(host.holder(10))).isEmpty();
+    });
   }
 
   @Test
   void newLeasesTakeTheLowestFreeSlots() throws Exception {
-    World.run(
-        world -> {
-          world.format(FIVE);
-          FakeHost host = world.host(1);
-          HolderId holder = host.holder(10);
-          host.granted(holder, requests("a", "b", "c"));
-          host.release(holder, "a", "b");
-          assertThat(host.granted(holder, requests("d", "e")))
-              .extracting(GrantedLease::slot)
-              .containsExactly(0, 1);
-          assertThat(host.holds(holder)).containsExactly("d", "e", "c");
-        });
+    World.run(world -> {
+      world.format(FIVE);
+      FakeHost host = world.host(1);
+      HolderId holder = host.holder(10);
+      host.granted(holder, requests("a", "b", "c"));
+      host.release(holder, "a", "b");
+      assertThat(host.granted(holder, requests("d", "e")))
+          .extracting(GrantedLease::slot)
+          .containsExactly(0, 1);
+      assertThat(host.holds(holder)).containsExactly("d", "e", "c");
+    });
   }
 
   /** The lockspace runs out while the last write of the acquisition is under way. */
@@ -297,66 +286,61 @@ class AllOrNothingTest {
 
   @Test
   void aLockspaceThatFailsDuringAWaitEndsIt() throws Exception {
-    World.run(
-        world -> {
-          world.format("a");
-          FakeHost dead = world.host(2);
-          dead.granted(dead.holder(20), exclusive("a"));
-          dead.die();
-          FakeHost host = world.host(1);
-          HolderId holder = host.holder(10);
-          Tasks.Task task =
-              world.time.start(
-                  "acquire", () -> host.refused(holder, ErrorCode.ENOSPC, exclusive("a")));
-          world.pass(30);
-          assertThat(host.supervision().inUse(host.lockspace)).isTrue();
-          host.lockspace.kill();
-          host.supervision().lockspaceDead(host.lockspace);
-          assertThat(task.join(Duration.ofSeconds(5))).isTrue();
-          assertThat(host.supervision().inUse(host.lockspace)).isFalse();
-          world.assertOwner("a", dead);
-        });
+    World.run(world -> {
+      world.format("a");
+      FakeHost dead = world.host(2);
+      dead.granted(dead.holder(20), exclusive("a"));
+      dead.die();
+      FakeHost host = world.host(1);
+      HolderId holder = host.holder(10);
+      Tasks.Task task =
+          world.time.start("acquire", () -> host.refused(holder, ErrorCode.ENOSPC, exclusive("a")));
+      world.pass(30);
+      assertThat(host.supervision().inUse(host.lockspace)).isTrue();
+      host.lockspace.kill();
+      host.supervision().lockspaceDead(host.lockspace);
+      assertThat(task.join(Duration.ofSeconds(5))).isTrue();
+      assertThat(host.supervision().inUse(host.lockspace)).isFalse();
+      world.assertOwner("a", dead);
+    });
   }
 
   @Test
   void aLockspaceThatFailsJustBeforeAWaitEndsItToo() throws Exception {
-    World.run(
-        world -> {
-          world.format("a");
-          FakeHost dead = world.host(2);
-          dead.granted(dead.holder(20), exclusive("a"));
-          dead.die();
-          FakeHost host = world.host(1);
-          HolderId holder = host.holder(10);
-          host.afterUsable =
-              () -> {
-                host.lockspace.kill();
-                host.supervision().lockspaceDead(host.lockspace);
-              };
-          long start = world.time.bootNanos();
-          host.refused(holder, ErrorCode.ENOSPC, exclusive("a"));
-          assertThat(Duration.ofNanos(world.time.bootNanos() - start))
-              .isLessThan(Duration.ofSeconds(5));
-        });
+    World.run(world -> {
+      world.format("a");
+      FakeHost dead = world.host(2);
+      dead.granted(dead.holder(20), exclusive("a"));
+      dead.die();
+      FakeHost host = world.host(1);
+      HolderId holder = host.holder(10);
+      host.afterUsable =
+          () -> {
+            host.lockspace.kill();
+            host.supervision().lockspaceDead(host.lockspace);
+          };
+      long start = world.time.bootNanos();
+      host.refused(holder, ErrorCode.ENOSPC, exclusive("a"));
+      assertThat(Duration.ofNanos(world.time.bootNanos() - start))
+          .isLessThan(Duration.ofSeconds(5));
+    });
   }
 
   @Test
   void stoppingTheEngineEndsWaits() throws Exception {
-    World.run(
-        world -> {
-          world.format("a");
-          FakeHost dead = world.host(2);
-          dead.granted(dead.holder(20), exclusive("a"));
-          dead.die();
-          FakeHost host = world.host(1);
-          HolderId holder = host.holder(10);
-          Tasks.Task task =
-              world.time.start(
-                  "acquire", () -> host.refused(holder, ErrorCode.EPERM, exclusive("a")));
-          world.pass(30);
-          host.engine.stop();
-          assertThat(task.join(Duration.ofSeconds(5))).isTrue();
-          host.refused(holder, ErrorCode.EPERM, exclusive("a"));
-        });
+    World.run(world -> {
+      world.format("a");
+      FakeHost dead = world.host(2);
+      dead.granted(dead.holder(20), exclusive("a"));
+      dead.die();
+      FakeHost host = world.host(1);
+      HolderId holder = host.holder(10);
+      Tasks.Task task =
+          world.time.start("acquire", () -> host.refused(holder, ErrorCode.EPERM, exclusive("a")));
+      world.pass(30);
+      host.engine.stop();
+      assertThat(task.join(Duration.ofSeconds(5))).isTrue();
+      host.refused(holder, ErrorCode.EPERM, exclusive("a"));
+    });
   }
 }

@@ -62,12 +62,10 @@ class ChaosTest {
     private List<LeaseRequest> requests() {
       return Stream.of(NAMES)
           .filter(name -> random.nextBoolean())
-          .map(
-              name ->
-                  LeaseRequest.of(
-                          World.at(name),
-                          random.nextInt(3) == 0 ? HoldMode.SHARED : HoldMode.EXCLUSIVE)
-                      .creating(CreatePolicy.DEFAULT))
+          .map(name ->
+              LeaseRequest.of(
+                      World.at(name), random.nextInt(3) == 0 ? HoldMode.SHARED : HoldMode.EXCLUSIVE)
+                  .creating(CreatePolicy.DEFAULT))
           .toList();
     }
 

@@ -35,28 +35,26 @@ class ResourceTableTest {
 
   @Test
   void nothingIsGrantedThatIsNotOnTheDisk() throws Exception {
-    World.run(
-        world -> {
-          Asked asked = Asked.in(world);
-          assertThatThrownBy(() -> asked.table.grant(asked.holder, List.of(asked.token)))
-              .hasMessageContaining("LS:a");
-          assertThat(asked.table.tokensOf(asked.holder)).isEmpty();
-          assertThat(asked.table.snapshot().leases().getFirst().state())
-              .isEqualTo(ResourceState.ACQUIRING);
-        });
+    World.run(world -> {
+      Asked asked = Asked.in(world);
+      assertThatThrownBy(() -> asked.table.grant(asked.holder, List.of(asked.token)))
+          .hasMessageContaining("LS:a");
+      assertThat(asked.table.tokensOf(asked.holder)).isEmpty();
+      assertThat(asked.table.snapshot().leases().getFirst().state())
+          .isEqualTo(ResourceState.ACQUIRING);
+    });
   }
 
   /** Else it would not be given back yet when its holder is told so, and takes it again. */
   @Test
   void nobodyWritesANoteIntoALeaseThatIsGivenUp() throws Exception {
-    World.run(
-        world -> {
-          Resource lease = Asked.in(world).token.resource;
-          assertThat(lease.takeDiskIfKept()).isTrue();
-          lease.giveDisk();
-          lease.abandon();
-          assertThat(lease.takeDiskIfKept()).isFalse();
-          assertThat(lease.diskTaken()).isFalse();
-        });
+    World.run(world -> {
+      Resource lease = Asked.in(world).token.resource;
+      assertThat(lease.takeDiskIfKept()).isTrue();
+      lease.giveDisk();
+      lease.abandon();
+      assertThat(lease.takeDiskIfKept()).isFalse();
+      assertThat(lease.diskTaken()).isFalse();
+    });
   }
 }

@@ -23,22 +23,21 @@ class RestoredFileTest {
 
   /** Tells what happens after the file was removed of a lease that kvm1 holds in version 2. */
   private static void afterRemoval(LeaseRequest request, Story story) throws Exception {
-    World.run(
-        world -> {
-          world.format("a");
-          FakeHost host = world.host(1);
-          HolderId holder = host.holder(10);
-          host.granted(holder, request);
-          host.release(holder, "a");
-          host.granted(holder, request);
-          world.pass(1);
-          assertThat(host.engine.hasLostFile(LEASE)).isFalse();
-          assertThat(restore(host)).isFalse();
+    World.run(world -> {
+      world.format("a");
+      FakeHost host = world.host(1);
+      HolderId holder = host.holder(10);
+      host.granted(holder, request);
+      host.release(holder, "a");
+      host.granted(holder, request);
+      world.pass(1);
+      assertThat(host.engine.hasLostFile(LEASE)).isFalse();
+      assertThat(restore(host)).isFalse();
 
-          world.storage.remove(World.path("a"));
-          assertThat(host.engine.hasLostFile(LEASE)).isTrue();
-          story.run(world, host, holder);
-        });
+      world.storage.remove(World.path("a"));
+      assertThat(host.engine.hasLostFile(LEASE)).isTrue();
+      story.run(world, host, holder);
+    });
   }
 
   private static boolean restore(FakeHost host) throws LeaseException {
@@ -128,17 +127,16 @@ class RestoredFileTest {
 
   @Test
   void theGuardPreventsOnlyTheCreationOfALease() throws Exception {
-    World.run(
-        world -> {
-          FakeHost host = world.host(1);
-          HolderId holder = host.holder(10);
-          host.engine.guardCreation(
-              lease -> Optional.of("web holds it").filter(_ -> lease.equals(LEASE)));
-          host.refused(holder, ErrorCode.EPERM, created("a"));
-          assertThat(world.storage.exists(World.path("a"))).isFalse();
+    World.run(world -> {
+      FakeHost host = world.host(1);
+      HolderId holder = host.holder(10);
+      host.engine.guardCreation(
+          lease -> Optional.of("web holds it").filter(_ -> lease.equals(LEASE)));
+      host.refused(holder, ErrorCode.EPERM, created("a"));
+      assertThat(world.storage.exists(World.path("a"))).isFalse();
 
-          world.format("a");
-          host.granted(holder, created("a"), created("b"));
-        });
+      world.format("a");
+      host.granted(holder, created("a"), created("b"));
+    });
   }
 }

@@ -30,78 +30,75 @@ class SupervisionTest {
 
   @Test
   void onlyHoldersWithALeaseInTheLockspaceAreStopped() throws Exception {
-    World.run(
-        world -> {
-          world.format("a", "b");
-          FakeHost host = world.host(1);
-          host.granted(host.holder(10), exclusive("a"));
-          host.granted(host.holder(11), shared("b"));
-          host.holder(12);
-          assertThat(host.supervision().inUse(host.lockspace)).isTrue();
-          host.lockspace.kill();
-          host.supervision().lockspaceDead(host.lockspace);
-          kill(world, host, KillPhase.GRACEFUL, 400);
-          assertThat(host.processes.log()).containsExactly("signal 15 to 10", "signal 15 to 11");
-          assertThat(host.heard).contains("SIGTERM for 10", "SIGTERM for 11");
-          assertThat(host.supervision().inUse(host.lockspace)).isFalse();
-          host.supervision().lockspaceGone(host.lockspace);
-          host.assertClean();
-          assertThat(world.storage.openStores()).isZero();
-        });
+    World.run(world -> {
+      world.format("a", "b");
+      FakeHost host = world.host(1);
+      host.granted(host.holder(10), exclusive("a"));
+      host.granted(host.holder(11), shared("b"));
+      host.holder(12);
+      assertThat(host.supervision().inUse(host.lockspace)).isTrue();
+      host.lockspace.kill();
+      host.supervision().lockspaceDead(host.lockspace);
+      kill(world, host, KillPhase.GRACEFUL, 400);
+      assertThat(host.processes.log()).containsExactly("signal 15 to 10", "signal 15 to 11");
+      assertThat(host.heard).contains("SIGTERM for 10", "SIGTERM for 11");
+      assertThat(host.supervision().inUse(host.lockspace)).isFalse();
+      host.supervision().lockspaceGone(host.lockspace);
+      host.assertClean();
+      assertThat(world.storage.openStores()).isZero();
+    });
   }
 
   @Test
   void aHolderNoteThatHangsKeepsTheHostIdButNotTheWatchdog() throws Exception {
-    World.run(
-        world -> {
-          world.format("a");
-          FakeHost host = world.host(1);
-          long note = Geometry.SECTOR_512.noteOffset();
-          world.storage.always(op -> op.writes(World.path("a"), note), Fault.HANG);
-          host.granted(host.holder(10), exclusive("a"));
-          world.passMillis(100);
-          host.lockspace.kill();
-          host.supervision().lockspaceDead(host.lockspace);
-          kill(world, host, KillPhase.KILL, 400);
+    World.run(world -> {
+      world.format("a");
+      FakeHost host = world.host(1);
+      long note = Geometry.SECTOR_512.noteOffset();
+      world.storage.always(op -> op.writes(World.path("a"), note), Fault.HANG);
+      host.granted(host.holder(10), exclusive("a"));
+      world.passMillis(100);
+      host.lockspace.kill();
+      host.supervision().lockspaceDead(host.lockspace);
+      kill(world, host, KillPhase.KILL, 400);
 
-          assertThat(host.supervision().inUse(host.lockspace)).isFalse();
-          assertThat(host.supervision().writesInFlight(host.lockspace)).isTrue();
+      assertThat(host.supervision().inUse(host.lockspace)).isFalse();
+      assertThat(host.supervision().writesInFlight(host.lockspace)).isTrue();
 
-          world.storage.unhang();
-          world.pass(1);
-          assertThat(host.supervision().writesInFlight(host.lockspace)).isFalse();
-        });
+      world.storage.unhang();
+      world.pass(1);
+      assertThat(host.supervision().writesInFlight(host.lockspace)).isFalse();
+    });
   }
 
   @Test
   void gracefulThenKillWithinTheRestrictions() throws Exception {
-    World.run(
-        world -> {
-          world.format("a", "b", "c");
-          FakeHost host = world.host(1);
-          HolderId[] all = {immune(host, 20), immune(host, 21), immune(host, 22)};
-          host.engine.setKillPath(all[1], new KillPath("/bin/stop", "x", true));
-          host.engine.restrict(all[2], new Restrictions(false, true, false));
-          host.granted(all[0], exclusive("a"));
-          host.granted(all[1], exclusive("b"));
-          host.granted(all[2], exclusive("c"));
-          host.lockspace.kill();
-          host.supervision().lockspaceDead(host.lockspace);
-          kill(world, host, KillPhase.GRACEFUL, 2000);
-          assertThat(host.processes.log())
-              .containsExactly(
-                  "signal 15 to 20",
-                  "run [/bin/stop, x, 21]",
-                  "signal 15 to 22",
-                  "signal 15 to 20",
-                  "signal 15 to 22");
-          kill(world, host, KillPhase.KILL, 200);
-          assertThat(host.processes.log().subList(5, 8))
-              .containsExactly("signal 9 to 20", "signal 9 to 21", "signal 15 to 22");
-          kill(world, host, KillPhase.KILL, 200_000);
-          assertThat(host.heard).contains("stuck 20", "stuck 21", "stuck 22");
-          assertThat(host.supervision().inUse(host.lockspace)).isTrue();
-        });
+    World.run(world -> {
+      world.format("a", "b", "c");
+      FakeHost host = world.host(1);
+      HolderId[] all = {immune(host, 20), immune(host, 21), immune(host, 22)};
+      host.engine.setKillPath(all[1], new KillPath("/bin/stop", "x", true));
+      host.engine.restrict(all[2], new Restrictions(false, true, false));
+      host.granted(all[0], exclusive("a"));
+      host.granted(all[1], exclusive("b"));
+      host.granted(all[2], exclusive("c"));
+      host.lockspace.kill();
+      host.supervision().lockspaceDead(host.lockspace);
+      kill(world, host, KillPhase.GRACEFUL, 2000);
+      assertThat(host.processes.log())
+          .containsExactly(
+              "signal 15 to 20",
+              "run [/bin/stop, x, 21]",
+              "signal 15 to 22",
+              "signal 15 to 20",
+              "signal 15 to 22");
+      kill(world, host, KillPhase.KILL, 200);
+      assertThat(host.processes.log().subList(5, 8))
+          .containsExactly("signal 9 to 20", "signal 9 to 21", "signal 15 to 22");
+      kill(world, host, KillPhase.KILL, 200_000);
+      assertThat(host.heard).contains("stuck 20", "stuck 21", "stuck 22");
+      assertThat(host.supervision().inUse(host.lockspace)).isTrue();
+    });
   }
 
   private static HolderId immune(FakeHost host, int pid) throws Exception {
@@ -111,21 +108,20 @@ class SupervisionTest {
 
   @Test
   void aHolderThatGivesUpItsLeasesLives() throws Exception {
-    World.run(
-        world -> {
-          world.format("a", "b");
-          FakeHost host = world.host(1);
-          HolderId holder = immune(host, 10);
-          host.granted(holder, exclusive("a"), exclusive("b"));
-          world.pass(1);
-          host.supervision().killStep(host.lockspace, KillPhase.GRACEFUL);
-          host.refused(holder, ErrorCode.EBUSY, exclusive("a"));
-          host.release(holder, "a");
-          host.refused(holder, ErrorCode.EBUSY, exclusive("a"));
-          assertThat(host.engine.inquire(holder)).hasSize(1);
-          host.release(holder, "b");
-          host.granted(holder, exclusive("a"));
-        });
+    World.run(world -> {
+      world.format("a", "b");
+      FakeHost host = world.host(1);
+      HolderId holder = immune(host, 10);
+      host.granted(holder, exclusive("a"), exclusive("b"));
+      world.pass(1);
+      host.supervision().killStep(host.lockspace, KillPhase.GRACEFUL);
+      host.refused(holder, ErrorCode.EBUSY, exclusive("a"));
+      host.release(holder, "a");
+      host.refused(holder, ErrorCode.EBUSY, exclusive("a"));
+      assertThat(host.engine.inquire(holder)).hasSize(1);
+      host.release(holder, "b");
+      host.granted(holder, exclusive("a"));
+    });
   }
 
   @Test
@@ -169,53 +165,51 @@ class SupervisionTest {
   /** Otherwise the host lease could be given back while our leader write is under way. */
   @Test
   void aReleaseCountsAsUseOnlyWhileItWorksOnTheDisk() throws Exception {
-    World.run(
-        world -> {
-          world.format("a");
-          FakeHost host = world.host(1);
-          HolderId holder = host.holder(10);
-          host.granted(holder, exclusive("a"));
-          world.pass(1);
-          world.storage.once(
-              op -> op.writes(World.path("a"), 0), new Fault.Slow(Duration.ofSeconds(5)));
-          host.engine.unregister(holder);
-          world.pass(1);
-          assertThat(host.supervision().inUse(host.lockspace)).isTrue();
-          world.pass(5);
-          assertThat(host.supervision().inUse(host.lockspace)).isFalse();
-          HolderId second = host.holder(11);
-          host.granted(second, exclusive("a"));
-          world.pass(1);
-          world.storage.always(op -> op.writes(World.path("a"), 0), Fault.EIO);
-          host.engine.unregister(second);
-          world.pass(5);
-          assertThat(host.state("a")).contains(ResourceState.RELEASING);
-          assertThat(host.supervision().inUse(host.lockspace)).isFalse();
-        });
+    World.run(world -> {
+      world.format("a");
+      FakeHost host = world.host(1);
+      HolderId holder = host.holder(10);
+      host.granted(holder, exclusive("a"));
+      world.pass(1);
+      world.storage.once(
+          op -> op.writes(World.path("a"), 0), new Fault.Slow(Duration.ofSeconds(5)));
+      host.engine.unregister(holder);
+      world.pass(1);
+      assertThat(host.supervision().inUse(host.lockspace)).isTrue();
+      world.pass(5);
+      assertThat(host.supervision().inUse(host.lockspace)).isFalse();
+      HolderId second = host.holder(11);
+      host.granted(second, exclusive("a"));
+      world.pass(1);
+      world.storage.always(op -> op.writes(World.path("a"), 0), Fault.EIO);
+      host.engine.unregister(second);
+      world.pass(5);
+      assertThat(host.state("a")).contains(ResourceState.RELEASING);
+      assertThat(host.supervision().inUse(host.lockspace)).isFalse();
+    });
   }
 
   @Test
   void anAcquireThatWaitsCountsAsUse() throws Exception {
-    World.run(
-        world -> {
-          world.format("a");
-          FakeHost dead = world.host(2);
-          dead.granted(dead.holder(20), exclusive("a"));
-          dead.die();
-          FakeHost host = world.host(1);
-          HolderId holder = host.holder(10);
-          Tasks.Task task = world.time.start("acquire", () -> host.acquire(holder, exclusive("a")));
-          world.pass(10);
-          assertThat(host.supervision().inUse(host.lockspace)).isTrue();
-          assertThat(host.supervision().namesUsed(host.lockspace)).isTrue();
-          host.supervision().killStep(host.lockspace, KillPhase.KILL);
-          // It holds nothing yet: it is not killed for a lease that it does not have.
-          assertThat(host.processes.log()).isEmpty();
-          host.lockspace.kill();
-          host.supervision().lockspaceDead(host.lockspace);
-          task.join(Duration.ofSeconds(30));
-          assertThat(host.supervision().inUse(host.lockspace)).isFalse();
-          assertThat(host.supervision().namesUsed(host.lockspace)).isFalse();
-        });
+    World.run(world -> {
+      world.format("a");
+      FakeHost dead = world.host(2);
+      dead.granted(dead.holder(20), exclusive("a"));
+      dead.die();
+      FakeHost host = world.host(1);
+      HolderId holder = host.holder(10);
+      Tasks.Task task = world.time.start("acquire", () -> host.acquire(holder, exclusive("a")));
+      world.pass(10);
+      assertThat(host.supervision().inUse(host.lockspace)).isTrue();
+      assertThat(host.supervision().namesUsed(host.lockspace)).isTrue();
+      host.supervision().killStep(host.lockspace, KillPhase.KILL);
+      // It holds nothing yet: it is not killed for a lease that it does not have.
+      assertThat(host.processes.log()).isEmpty();
+      host.lockspace.kill();
+      host.supervision().lockspaceDead(host.lockspace);
+      task.join(Duration.ofSeconds(30));
+      assertThat(host.supervision().inUse(host.lockspace)).isFalse();
+      assertThat(host.supervision().namesUsed(host.lockspace)).isFalse();
+    });
   }
 }

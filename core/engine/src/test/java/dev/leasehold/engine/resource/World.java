@@ -44,11 +44,10 @@ final class World {
   static void run(long seed, Body body) throws Exception {
     World world = new World(seed);
     try {
-      world.time.run(
-          () -> {
-            body.run(world);
-            return true;
-          });
+      world.time.run(() -> {
+        body.run(world);
+        return true;
+      });
     } catch (AssertionError | Exception e) {
       throw new AssertionError("seed " + seed + ": " + e.getMessage(), e);
     }

@@ -55,15 +55,14 @@ public final class Bench {
 
   /** Lets a host own the lease. */
   public void owned(long hostId, long generation, long lver) {
-    leader(
-        l ->
-            l.ownerId(hostId)
-                .ownerGeneration(generation)
-                .lver(lver)
-                .timestamp(77)
-                .writeId(hostId)
-                .writeGeneration(generation)
-                .writeTimestamp(77));
+    leader(l ->
+        l.ownerId(hostId)
+            .ownerGeneration(generation)
+            .lver(lver)
+            .timestamp(77)
+            .writeId(hostId)
+            .writeGeneration(generation)
+            .writeTimestamp(77));
   }
 
   /** A host's sector on the disk. */

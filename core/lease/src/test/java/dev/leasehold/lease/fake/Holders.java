@@ -14,10 +14,9 @@ public final class Holders {
   public void enter(String host, HoldMode mode) {
     boolean clash =
         holders.entrySet().stream()
-            .anyMatch(
-                other ->
-                    !other.getKey().equals(host)
-                        && (mode == HoldMode.EXCLUSIVE || other.getValue() == HoldMode.EXCLUSIVE));
+            .anyMatch(other ->
+                !other.getKey().equals(host)
+                    && (mode == HoldMode.EXCLUSIVE || other.getValue() == HoldMode.EXCLUSIVE));
     if (clash) {
       throw new AssertionError(host + " enters " + mode + " beside " + holders);
     }

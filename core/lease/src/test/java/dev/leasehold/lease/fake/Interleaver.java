@@ -305,12 +305,11 @@ public final class Interleaver {
     private List<Task> byWakeUp(Task running) {
       List<Task> order = new ArrayList<>(tasks);
       order.removeIf(t -> t.ended);
-      order.sort(
-          (a, b) -> {
-            long left = Math.max(a.wakeAt, now) - (a == running ? 1 : 0);
-            long right = Math.max(b.wakeAt, now) - (b == running ? 1 : 0);
-            return Long.compare(left, right);
-          });
+      order.sort((a, b) -> {
+        long left = Math.max(a.wakeAt, now) - (a == running ? 1 : 0);
+        long right = Math.max(b.wakeAt, now) - (b == running ? 1 : 0);
+        return Long.compare(left, right);
+      });
       return order;
     }
 

@@ -81,12 +81,11 @@ public final class Lockspace {
 
   /** Another host has host id 1. */
   public void taken(String name, long generation, long timestamp, int ioTimeout) {
-    record(
-        r ->
-            r.ownerId(1)
-                .ownerGeneration(generation)
-                .timestamp(timestamp)
-                .ioTimeout(ioTimeout)
-                .resourceName(Name.ofOwner(name)));
+    record(r ->
+        r.ownerId(1)
+            .ownerGeneration(generation)
+            .timestamp(timestamp)
+            .ioTimeout(ioTimeout)
+            .resourceName(Name.ofOwner(name)));
   }
 }

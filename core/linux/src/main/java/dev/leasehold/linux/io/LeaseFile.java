@@ -47,14 +47,13 @@ public final class LeaseFile {
     try (ScopedFd fd = new ScopedFd(check(path, FileSystemCalls.open(path, flags, 0)))) {
       FileStatus file =
           changeable(new FileCalls(), fd.number())
-              .orElseThrow(
-                  () ->
-                      FileErrors.of(
-                          Errno.EPERM,
-                          path,
-                          GIVE
-                              + ": it is no lockspace or lease, or has a second name (hard link),"
-                              + " or can be executed; inspect the file, and fix that"));
+              .orElseThrow(() ->
+                  FileErrors.of(
+                      Errno.EPERM,
+                      path,
+                      GIVE
+                          + ": it is no lockspace or lease, or has a second name (hard link),"
+                          + " or can be executed; inspect the file, and fix that"));
       check(path, FileSystemCalls.fchown(fd.number(), uid, gid));
       check(path, FileSystemCalls.fchmod(fd.number(), file.permissions() | permissions));
     }

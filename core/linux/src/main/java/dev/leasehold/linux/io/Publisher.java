@@ -154,15 +154,13 @@ record Publisher(
     long used = pieces.isEmpty() ? 0 : pieces.lastKey() + pieces.lastEntry().getValue().length;
     long end = isAllocated ? Math.clamp(used, start, limit) : limit;
     byte[] chunk = new byte[(int) (end - start)];
-    pieces.forEach(
-        (offset, piece) -> {
-          long from = Math.max(offset, start);
-          long length = Math.min(offset + piece.length, end) - from;
-          if (length > 0) {
-            System.arraycopy(
-                piece, (int) (from - offset), chunk, (int) (from - start), (int) length);
-          }
-        });
+    pieces.forEach((offset, piece) -> {
+      long from = Math.max(offset, start);
+      long length = Math.min(offset + piece.length, end) - from;
+      if (length > 0) {
+        System.arraycopy(piece, (int) (from - offset), chunk, (int) (from - start), (int) length);
+      }
+    });
     write(fd, start, MemorySegment.ofArray(chunk));
   }
 

@@ -75,10 +75,9 @@ public record KernelWatchdogs(Path root) implements WatchdogDevices {
         // Not every owner halves the timeout of such a chip, so its number is ambiguous.
         countsTwice(identity) ? OptionalInt.empty() : number(directory, "timeout"),
         defect(identity, options, isStoppable)
-            .or(
-                () ->
-                    timeoutRangeDefect(directory)
-                        .filter(_ -> !isStoppable && timer != WatchdogFacts.Timer.RUNNING)));
+            .or(() ->
+                timeoutRangeDefect(directory)
+                    .filter(_ -> !isStoppable && timer != WatchdogFacts.Timer.RUNNING)));
   }
 
   /**

@@ -104,9 +104,8 @@ public record WatchdogUsers(Map<String, String> others, Set<String> ofGuard, boo
   /** Returns the watchdog device that wdmd has open; empty if this user sees no such device. */
   public Optional<String> deviceOfWdmd() {
     return others.entrySet().stream()
-        .filter(
-            it ->
-                it.getKey().startsWith(KernelWatchdogs.FIRST) && it.getValue().startsWith("wdmd "))
+        .filter(it ->
+            it.getKey().startsWith(KernelWatchdogs.FIRST) && it.getValue().startsWith("wdmd "))
         .map(Map.Entry::getKey)
         .findAny();
   }

@@ -164,13 +164,12 @@ public final class Wdmd implements Watchdog {
     return ARMED_CLIENT
         .matcher(text.toString(StandardCharsets.UTF_8))
         .results()
-        .map(
-            line ->
-                new ArmedClient(
-                    line.group(1),
-                    Integer.parseInt(line.group(2)),
-                    line.group(3).equals("-1"),
-                    Long.parseLong(line.group(4))))
+        .map(line ->
+            new ArmedClient(
+                line.group(1),
+                Integer.parseInt(line.group(2)),
+                line.group(3).equals("-1"),
+                Long.parseLong(line.group(4))))
         .toList();
   }
 

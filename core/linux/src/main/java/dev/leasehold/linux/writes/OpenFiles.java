@@ -120,18 +120,17 @@ record OpenFiles(
       Map<Integer, OpenFile> files = new HashMap<>();
       AtomicInteger characters = new AtomicInteger();
       Pass pass =
-          pass(
-              (number, path, info) -> {
-                Optional<OpenFile> file = inspect(proc, number, path, info, mounts);
-                if (file.isPresent()) {
-                  if (files.size() == max || characters.get() > PATH_CHARACTERS) {
-                    return false;
-                  }
-                  files.put(number, file.get());
-                  characters.addAndGet(path.length());
-                }
-                return true;
-              });
+          pass((number, path, info) -> {
+            Optional<OpenFile> file = inspect(proc, number, path, info, mounts);
+            if (file.isPresent()) {
+              if (files.size() == max || characters.get() > PATH_CHARACTERS) {
+                return false;
+              }
+              files.put(number, file.get());
+              characters.addAndGet(path.length());
+            }
+            return true;
+          });
       OpenFiles found =
           new OpenFiles(
               files, mounts.devices(), pass.asynchronous(), hasAllMounts && pass.complete());

@@ -221,11 +221,10 @@ public final class Writer implements AutoCloseable {
       // A file whose mount was detached under the process ("umount -l") only seems closed.
       files
           .entrySet()
-          .removeIf(
-              file ->
-                  !now.contains(file.getKey())
-                      && found.wouldShow(file.getKey())
-                      && noteMissing(file.getValue()));
+          .removeIf(file ->
+              !now.contains(file.getKey())
+                  && found.wouldShow(file.getKey())
+                  && noteMissing(file.getValue()));
       if (files.entrySet().stream().anyMatch(Writer::toBeOpened)) {
         work();
       }

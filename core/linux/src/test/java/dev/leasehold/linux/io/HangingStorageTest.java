@@ -154,12 +154,11 @@ class HangingStorageTest {
     Hang hang = hangOnce(Op.PWRITE);
     List<Outcome> outcomes = new ArrayList<>();
     Thread writer =
-        Thread.startVirtualThread(
-            () -> {
-              try (Block block = store.block(512)) {
-                outcomes.add(store.write(0, block, LONG));
-              }
-            });
+        Thread.startVirtualThread(() -> {
+          try (Block block = store.block(512)) {
+            outcomes.add(store.write(0, block, LONG));
+          }
+        });
     hang.awaitEntered();
     assertThat(store.unsettledWrites()).isZero();
     assertThat(store.awaitWritesSettled(SHORT)).isFalse();
@@ -295,11 +294,9 @@ class HangingStorageTest {
   private static boolean noOperationIsUnderWay() {
     return Thread.getAllStackTraces().entrySet().stream()
         .filter(entry -> entry.getKey().getName().startsWith("leasehold-io-"))
-        .noneMatch(
-            entry ->
-                List.of(entry.getValue()).stream()
-                    .anyMatch(
-                        frame -> frame.getClassName().equals(FileTasks.Task.class.getName())));
+        .noneMatch(entry ->
+            List.of(entry.getValue()).stream()
+                .anyMatch(frame -> frame.getClassName().equals(FileTasks.Task.class.getName())));
   }
 
   @Test

@@ -25,12 +25,11 @@ class IoCountsTest {
     AtomicLong found = new AtomicLong(-1);
     storage
         .counts()
-        .forEach(
-            (key, count) -> {
-              if (key.equals(new IoCounts.Key("file", operation, outcome))) {
-                found.set(count);
-              }
-            });
+        .forEach((key, count) -> {
+          if (key.equals(new IoCounts.Key("file", operation, outcome))) {
+            found.set(count);
+          }
+        });
     return found.get();
   }
 

@@ -41,14 +41,13 @@ class LinuxStorageTest {
   private void refuses(String path, int errno, String... fragments) {
     assertThatExceptionOfType(StorageException.class)
         .isThrownBy(() -> storage.open(path, LONG))
-        .satisfies(
-            e -> {
-              assertThat(e.errno()).isEqualTo(errno);
-              assertThat(e.path()).isEqualTo(path);
-              assertThat(e.getMessage()).startsWith(FileErrors.quote(path) + ": ");
-              assertThat(List.of(fragments)).allMatch(e.getMessage()::contains);
-              assertThat(e.getMessage()).doesNotContain("\n", "\0");
-            });
+        .satisfies(e -> {
+          assertThat(e.errno()).isEqualTo(errno);
+          assertThat(e.path()).isEqualTo(path);
+          assertThat(e.getMessage()).startsWith(FileErrors.quote(path) + ": ");
+          assertThat(List.of(fragments)).allMatch(e.getMessage()::contains);
+          assertThat(e.getMessage()).doesNotContain("\n", "\0");
+        });
     Samples.until(() -> calls.open().isEmpty());
   }
 

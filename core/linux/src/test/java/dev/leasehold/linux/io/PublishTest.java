@@ -203,15 +203,14 @@ class PublishTest {
     List<Thread> threads = new ArrayList<>();
     for (int i = 0; i < publishers; i++) {
       threads.add(
-          Thread.startVirtualThread(
-              () -> {
-                try {
-                  start.await();
-                } catch (InterruptedException e) {
-                  throw new IllegalStateException(e);
-                }
-                results.add(publish());
-              }));
+          Thread.startVirtualThread(() -> {
+            try {
+              start.await();
+            } catch (InterruptedException e) {
+              throw new IllegalStateException(e);
+            }
+            results.add(publish());
+          }));
     }
     start.countDown();
     for (Thread thread : threads) {

@@ -106,13 +106,12 @@ class SeriesTest {
   @Test
   void whatItThrowsReachesTheIssuer() {
     assertThatExceptionOfType(IllegalArgumentException.class)
-        .isThrownBy(
-            () ->
-                store.series(
-                    () -> {
-                      throw new IllegalArgumentException("of the work");
-                    },
-                    LONG))
+        .isThrownBy(() ->
+            store.series(
+                () -> {
+                  throw new IllegalArgumentException("of the work");
+                },
+                LONG))
         .withMessage("of the work");
   }
 
@@ -179,10 +178,9 @@ class SeriesTest {
         });
     Hang hang = calls.hangOnce(Op.PREAD);
     assertThatExceptionOfType(SeriesAbortedException.class)
-        .isThrownBy(
-            () ->
-                store.series(
-                    () -> List.of(read(store, Duration.ofDays(1)), read(store, SHORT)), SHORT));
+        .isThrownBy(() ->
+            store.series(
+                () -> List.of(read(store, Duration.ofDays(1)), read(store, SHORT)), SHORT));
     hang.release();
   }
 

@@ -162,14 +162,13 @@ class LinuxProcessesTest {
   /** Until the shell has become the sleep that reaps nobody. */
   private static void awaitCommand(Process process, String command) throws IOException {
     Path comm = Path.of("/proc/" + process.pid() + "/comm");
-    until(
-        () -> {
-          try {
-            return Files.readString(comm).strip().equals(command);
-          } catch (IOException e) {
-            return false;
-          }
-        });
+    until(() -> {
+      try {
+        return Files.readString(comm).strip().equals(command);
+      } catch (IOException e) {
+        return false;
+      }
+    });
   }
 
   private static void until(BooleanSupplier holds) {

@@ -53,11 +53,10 @@ class UnixSocketsTest {
     try (StreamConnection writer = pair.get(0);
         StreamConnection reader = pair.get(1)) {
       CompletableFuture<Void> writing =
-          virtually(
-              () -> {
-                writer.write(sent, 0, sent.length, LONG);
-                writer.shutdownOutput();
-              });
+          virtually(() -> {
+            writer.write(sent, 0, sent.length, LONG);
+            writer.shutdownOutput();
+          });
       byte[] received = new byte[sent.length];
       int count = 0;
       for (int n = reader.read(received, 0, 1000, LONG);
@@ -132,12 +131,11 @@ class UnixSocketsTest {
     StreamConnection one = pair.get(0);
     CountDownLatch begun = new CountDownLatch(1);
     CompletableFuture<Void> reader =
-        virtually(
-            () -> {
-              begun.countDown();
-              assertThatThrownBy(() -> one.read(new byte[1], 0, 1))
-                  .isInstanceOf(ClosedChannelException.class);
-            });
+        virtually(() -> {
+          begun.countDown();
+          assertThatThrownBy(() -> one.read(new byte[1], 0, 1))
+              .isInstanceOf(ClosedChannelException.class);
+        });
     begun.await();
     one.close();
     one.close();
@@ -158,13 +156,12 @@ class UnixSocketsTest {
         StreamConnection _ = pair.get(1)) {
       CompletableFuture<Thread> reader = new CompletableFuture<>();
       CompletableFuture<Void> reading =
-          virtually(
-              () -> {
-                reader.complete(Thread.currentThread());
-                assertThatThrownBy(() -> one.read(new byte[1], 0, 1, LONG))
-                    .isExactlyInstanceOf(InterruptedIOException.class);
-                assertThat(Thread.currentThread().isInterrupted()).isTrue();
-              });
+          virtually(() -> {
+            reader.complete(Thread.currentThread());
+            assertThatThrownBy(() -> one.read(new byte[1], 0, 1, LONG))
+                .isExactlyInstanceOf(InterruptedIOException.class);
+            assertThat(Thread.currentThread().isInterrupted()).isTrue();
+          });
       while (reader.get().getState() != Thread.State.WAITING) {
         Thread.onSpinWait();
       }
@@ -354,13 +351,12 @@ class UnixSocketsTest {
     List<StreamConnection> clients = new ArrayList<>();
     try (StreamListener listener = sockets.listen(file)) {
       CompletableFuture<Void> server =
-          virtually(
-              () -> {
-                for (int i = 0; i < count; i++) {
-                  StreamConnection accepted = listener.accept();
-                  Thread.startVirtualThread(() -> echo(accepted));
-                }
-              });
+          virtually(() -> {
+            for (int i = 0; i < count; i++) {
+              StreamConnection accepted = listener.accept();
+              Thread.startVirtualThread(() -> echo(accepted));
+            }
+          });
       for (int i = 0; i < count; i++) {
         clients.add(sockets.connect(path, LONG));
       }
@@ -397,15 +393,14 @@ class UnixSocketsTest {
 
   private static CompletableFuture<Void> virtually(Action action) {
     CompletableFuture<Void> done = new CompletableFuture<>();
-    Thread.startVirtualThread(
-        () -> {
-          try {
-            action.run();
-            done.complete(null);
-          } catch (Throwable t) {
-            done.completeExceptionally(t);
-          }
-        });
+    Thread.startVirtualThread(() -> {
+      try {
+        action.run();
+        done.complete(null);
+      } catch (Throwable t) {
+        done.completeExceptionally(t);
+      }
+    });
     return done;
   }
 }

@@ -46,17 +46,16 @@ class WdmdTest {
     Path path = dir.resolve("wdmd.sock");
     StreamListener listener = sockets.listen(SocketFile.ownedByUs(path));
     Thread.ofVirtual()
-        .start(
-            () -> {
-              try (listener;
-                  StreamConnection connection = listener.accept()) {
-                answer(connection, fireTimeout, newer);
-              } catch (IOException e) {
-                heard.add(e.toString().getBytes(StandardCharsets.UTF_8));
-              } finally {
-                ended.countDown();
-              }
-            });
+        .start(() -> {
+          try (listener;
+              StreamConnection connection = listener.accept()) {
+            answer(connection, fireTimeout, newer);
+          } catch (IOException e) {
+            heard.add(e.toString().getBytes(StandardCharsets.UTF_8));
+          } finally {
+            ended.countDown();
+          }
+        });
     return path;
   }
 

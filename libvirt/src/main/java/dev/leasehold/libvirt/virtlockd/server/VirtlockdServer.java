@@ -99,14 +99,13 @@ public final class VirtlockdServer implements AutoCloseable {
     }
     Thread.ofVirtual()
         .name("virtlockd " + peer.pid())
-        .start(
-            () -> {
-              try (connection) {
-                new RpcConversation(connection, peer, calls.get(), log).run();
-              } finally {
-                connections.remove(connection);
-              }
-            });
+        .start(() -> {
+          try (connection) {
+            new RpcConversation(connection, peer, calls.get(), log).run();
+          } finally {
+            connections.remove(connection);
+          }
+        });
   }
 
   private void refuse(StreamConnection connection, PeerProcess peer, String reason) {

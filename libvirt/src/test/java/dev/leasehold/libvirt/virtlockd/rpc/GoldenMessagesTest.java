@@ -92,16 +92,10 @@ class GoldenMessagesTest {
             RpcError.rpc("Unable to decode message payload"))) {
       assertThat(answers)
           .as("%s", ours.message())
-          .anyMatch(
-              bytes ->
-                  bytes.length > RpcHeader.SIZE
-                      && java.util.Arrays.equals(
-                          bytes,
-                          RpcHeader.SIZE,
-                          bytes.length,
-                          ours.encode(),
-                          0,
-                          ours.encode().length));
+          .anyMatch(bytes ->
+              bytes.length > RpcHeader.SIZE
+                  && java.util.Arrays.equals(
+                      bytes, RpcHeader.SIZE, bytes.length, ours.encode(), 0, ours.encode().length));
     }
   }
 

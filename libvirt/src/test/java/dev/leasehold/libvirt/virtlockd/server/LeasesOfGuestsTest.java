@@ -89,10 +89,9 @@ class LeasesOfGuestsTest {
 
   private boolean held(TestHost host, String disk) {
     return host.manager.state().resources().leases().stream()
-        .anyMatch(
-            lease ->
-                lease.where().id().resource().toString().equals(LeaseName.ofPath(disk))
-                    && lease.state() == ResourceState.HELD);
+        .anyMatch(lease ->
+            lease.where().id().resource().toString().equals(LeaseName.ofPath(disk))
+                && lease.state() == ResourceState.HELD);
   }
 
   @Test
@@ -268,18 +267,16 @@ class LeasesOfGuestsTest {
     eventually(() -> isNamed(where)); // the note of its name is written a little later
     try (LibvirtClient guest = one.connect().register("meets", one.guest().pid())) {
       CompletableFuture<String> start =
-          CompletableFuture.supplyAsync(
-              () -> {
-                try {
-                  return message(guest.acquire(disk));
-                } catch (IOException e) {
-                  throw new java.io.UncheckedIOException(e);
-                }
-              });
-      eventually(
-          () ->
-              one.manager.state().resources().leases().stream()
-                  .anyMatch(lease -> lease.where().id().resource().toString().equals(name)));
+          CompletableFuture.supplyAsync(() -> {
+            try {
+              return message(guest.acquire(disk));
+            } catch (IOException e) {
+              throw new java.io.UncheckedIOException(e);
+            }
+          });
+      eventually(() ->
+          one.manager.state().resources().leases().stream()
+              .anyMatch(lease -> lease.where().id().resource().toString().equals(name)));
       claim.release();
       assertThat(start.get(300, TimeUnit.SECONDS)).isEqualTo("granted");
     }
@@ -324,14 +321,13 @@ class LeasesOfGuestsTest {
         LibvirtClient client = host.connect().register("racer", host.guest().pid());
         starters.add(
             Thread.ofVirtual()
-                .unstarted(
-                    () -> {
-                      try (client) {
-                        results.add(message(client.acquire(disk)));
-                      } catch (IOException e) {
-                        results.add("broken " + e);
-                      }
-                    }));
+                .unstarted(() -> {
+                  try (client) {
+                    results.add(message(client.acquire(disk)));
+                  } catch (IOException e) {
+                    results.add("broken " + e);
+                  }
+                }));
       }
       starters.forEach(Thread::start);
       for (Thread starter : starters) {
@@ -354,14 +350,13 @@ class LeasesOfGuestsTest {
       long pid = one.guest().pid();
       starters.add(
           Thread.ofVirtual()
-              .start(
-                  () -> {
-                    try (LibvirtClient client = one.connect().register("g" + number, pid)) {
-                      results.add(message(client.acquire("/srv/many" + number + ".raw")));
-                    } catch (IOException e) {
-                      results.add("broken " + e);
-                    }
-                  }));
+              .start(() -> {
+                try (LibvirtClient client = one.connect().register("g" + number, pid)) {
+                  results.add(message(client.acquire("/srv/many" + number + ".raw")));
+                } catch (IOException e) {
+                  results.add("broken " + e);
+                }
+              }));
     }
     for (Thread starter : starters) {
       starter.join();
@@ -374,18 +369,17 @@ class LeasesOfGuestsTest {
     try (LibvirtClient client = one.connect().register("x", one.guest().pid())) {
       assertThat(client.acquire("/srv/x.raw")).isEmpty();
     }
-    eventually(
-        () -> {
-          try {
-            return one
-                .manager
-                .lockspaces()
-                .hostStatus(dev.leasehold.ondisk.Name.of("__LIBVIRT__DISKS__"))
-                .stream()
-                .anyMatch(host -> host.hostId() == 2 && host.state() == HostState.LIVE);
-          } catch (dev.leasehold.ondisk.LeaseException e) {
-            return false;
-          }
-        });
+    eventually(() -> {
+      try {
+        return one
+            .manager
+            .lockspaces()
+            .hostStatus(dev.leasehold.ondisk.Name.of("__LIBVIRT__DISKS__"))
+            .stream()
+            .anyMatch(host -> host.hostId() == 2 && host.state() == HostState.LIVE);
+      } catch (dev.leasehold.ondisk.LeaseException e) {
+        return false;
+      }
+    });
   }
 }

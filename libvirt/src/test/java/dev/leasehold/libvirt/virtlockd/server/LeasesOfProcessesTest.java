@@ -91,11 +91,10 @@ class LeasesOfProcessesTest {
     Path leases = Files.createDirectory(directory.resolve("leases"));
     one = host(1, leases);
     one.leases.resumeBy(guest -> resumed.add(guest.name()));
-    one.leases.endCopiesBy(
-        (guest, _) -> {
-          toEnd.add(guest);
-          throw LeaseFailure.unavailable("it has snapshots");
-        });
+    one.leases.endCopiesBy((guest, _) -> {
+      toEnd.add(guest);
+      throw LeaseFailure.unavailable("it has snapshots");
+    });
     override = new ResumeOverride(directory.resolve("state"), one.world.processes());
     one.leases.overrideBy(override);
     two = host(2, leases);
@@ -472,13 +471,12 @@ class LeasesOfProcessesTest {
     assertThat(guest.acquire("/srv/above")).isEqualTo(GRANTED);
     ResourceLocation below = guest.lease("/srv/below").orElseThrow().where();
     List<String> overlaysBelow = new CopyOnWriteArrayList<>();
-    one.unanswered.set(
-        path -> {
-          if (path.endsWith(LeaseName.ofPath("/srv/above"))) {
-            overlaysBelow.add(overlayIn(below));
-          }
-          return false;
-        });
+    one.unanswered.set(path -> {
+      if (path.endsWith(LeaseName.ofPath("/srv/above"))) {
+        overlaysBelow.add(overlayIn(below));
+      }
+      return false;
+    });
     try {
       guest.is(RUNNING, "/srv/above /srv/below").awaitHolds("/srv/below", SHARED);
     } finally {

@@ -280,10 +280,9 @@ class RecordedConversationsTest {
   private void awaitNoLease(long pid) throws InterruptedException {
     long end = System.nanoTime() + Duration.ofMinutes(5).toNanos();
     while (host.manager.state().resources().leases().stream()
-        .anyMatch(
-            lease ->
-                lease.holders().isEmpty()
-                    || lease.holders().stream().anyMatch(share -> share.pid() == pid))) {
+        .anyMatch(lease ->
+            lease.holders().isEmpty()
+                || lease.holders().stream().anyMatch(share -> share.pid() == pid))) {
       assertThat(System.nanoTime()).isLessThan(end);
       Thread.sleep(5);
     }

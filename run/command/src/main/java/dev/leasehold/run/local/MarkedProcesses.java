@@ -119,9 +119,8 @@ public final class MarkedProcesses {
       return owners;
     }
     return searchBriefly(mark -> owners.contains(ownerOf(mark)))
-        .map(
-            found ->
-                found.values().stream().map(MarkedProcesses::ownerOf).collect(Collectors.toSet()))
+        .map(found ->
+            found.values().stream().map(MarkedProcesses::ownerOf).collect(Collectors.toSet()))
         .orElse(owners);
   }
 

@@ -34,10 +34,9 @@ final class SuspiciousEngine {
   private final List<String> violations = new CopyOnWriteArrayList<>();
 
   SuspiciousEngine() {
-    engine.otherwise(
-        method -> {
-          throw new LeaseException(ErrorCode.ENOENT, method);
-        });
+    engine.otherwise(method -> {
+      throw new LeaseException(ErrorCode.ENOENT, method);
+    });
     engine.on("register", arguments -> registered());
     engine.on(
         "unregister",

@@ -59,131 +59,126 @@ class DrainRuns {
             + LibvirtLab.STATUS_PAGE;
     try (LibvirtLab lab =
         LibvirtLab.up(Map.of("CONF_LINES", lines, "WDMD_FIRE", hasWatchdogs ? "10" : ""))) {
-      lab.explained(
-          () -> {
-            lab.shareNewKey();
-            lab.allowDrains();
-            await(
-                "both hosts make offers",
-                () ->
-                    lab.leasehold("a", "key", "--json")
-                        .output()
-                        .matches("(?s)(.*\"last_seen\": *\"){2}.*"));
-            story.run(lab);
-          });
+      lab.explained(() -> {
+        lab.shareNewKey();
+        lab.allowDrains();
+        await(
+            "both hosts make offers",
+            () ->
+                lab.leasehold("a", "key", "--json")
+                    .output()
+                    .matches("(?s)(.*\"last_seen\": *\"){2}.*"));
+        story.run(lab);
+      });
     }
   }
 
   @Test
   void aDrainEmptiesAHostWhichThenTakesNoGuests() throws Exception {
-    play(
-        lab -> {
-          interruptedDrain(lab);
-          guest(lab, "web");
-          virsh(lab, "a", "start web; autostart web; desc web --config pending-change");
-          lab.leasehold("a", "ha", "web", "off").succeeded();
-          guest(lab, "brief");
-          virsh(lab, "a", "start brief; undefine brief");
-          lab.define("a", "diskless");
-          virsh(lab, "a", "start diskless");
-          startUnmigratable(lab, "snap", false);
-          startUnmigratable(lab, "uefi", true);
-          lab.leasehold("a", "ha", "uefi", "off").succeeded();
+    play(lab -> {
+      interruptedDrain(lab);
+      guest(lab, "web");
+      virsh(lab, "a", "start web; autostart web; desc web --config pending-change");
+      lab.leasehold("a", "ha", "web", "off").succeeded();
+      guest(lab, "brief");
+      virsh(lab, "a", "start brief; undefine brief");
+      lab.define("a", "diskless");
+      virsh(lab, "a", "start diskless");
+      startUnmigratable(lab, "snap", false);
+      startUnmigratable(lab, "uefi", true);
+      lab.leasehold("a", "ha", "uefi", "off").succeeded();
 
-          assertThat(foretold(lab, "a").failed().output())
-              .contains("guest web migrated to labb", "guest diskless migrated to labb")
-              .contains("run on labb: leasehold migrate diskless laba")
-              .contains("guest snap stays: QEMU does not migrate a guest whose <shmem>")
-              .contains("Host laba is NOT empty: it still has snap, uefi.");
-          lab.awaitEvent("a", "host_drained");
-          awaitMoved(lab, "b", "web", "live");
-          assertThat(running(lab, "b")).containsExactly("brief", "diskless", "web");
-          lab.keepPage("a", "drain");
-          assertThat(virsh(lab, "b", "desc web --config")).contains("pending-change");
-          assertThat(virsh(lab, "b", "list --autostart --name")).contains("web");
-          assertThat(virsh(lab, "a", "list --all --name")).doesNotContain("web");
-          assertThat(virsh(lab, "b", "list --transient --name").strip()).isEqualTo("brief");
+      assertThat(foretold(lab, "a").failed().output())
+          .contains("guest web migrated to labb", "guest diskless migrated to labb")
+          .contains("run on labb: leasehold migrate diskless laba")
+          .contains("guest snap stays: QEMU does not migrate a guest whose <shmem>")
+          .contains("Host laba is NOT empty: it still has snap, uefi.");
+      lab.awaitEvent("a", "host_drained");
+      awaitMoved(lab, "b", "web", "live");
+      assertThat(running(lab, "b")).containsExactly("brief", "diskless", "web");
+      lab.keepPage("a", "drain");
+      assertThat(virsh(lab, "b", "desc web --config")).contains("pending-change");
+      assertThat(virsh(lab, "b", "list --autostart --name")).contains("web");
+      assertThat(virsh(lab, "a", "list --all --name")).doesNotContain("web");
+      assertThat(virsh(lab, "b", "list --transient --name").strip()).isEqualTo("brief");
 
-          assertThat(foretold(lab, "a", "--cold", "--to", "labb").succeeded().output())
-              .contains(
-                  "guest snap moved cold to labb", "guest uefi moved cold", "Host laba is empty");
-          assertThat(running(lab, "b")).containsExactly("brief", "diskless", "snap", "uefi", "web");
-          lab.on("b", "grep", "-q", "boot order", VARIABLES).succeeded();
-          assertThat(virsh(lab, "b", "snapshot-list snap --name").strip()).isEqualTo("one");
-          awaitMoved(lab, "b", "snap", "cold");
-          assertThat(virsh(lab, "a", "list --all --name").strip()).isEqualTo("slow");
-          lab.on("a", "grep", "-q", "boot order", VARIABLES).succeeded();
+      assertThat(foretold(lab, "a", "--cold", "--to", "labb").succeeded().output())
+          .contains("guest snap moved cold to labb", "guest uefi moved cold", "Host laba is empty");
+      assertThat(running(lab, "b")).containsExactly("brief", "diskless", "snap", "uefi", "web");
+      lab.on("b", "grep", "-q", "boot order", VARIABLES).succeeded();
+      assertThat(virsh(lab, "b", "snapshot-list snap --name").strip()).isEqualTo("one");
+      awaitMoved(lab, "b", "snap", "cold");
+      assertThat(virsh(lab, "a", "list --all --name").strip()).isEqualTo("slow");
+      lab.on("a", "grep", "-q", "boot order", VARIABLES).succeeded();
 
-          reboot(lab, "shutdown");
-          for (String host : List.of("a", "b")) {
-            await(
-                "status names the drain", () -> status(lab, host).contains("host laba is drained"));
-          }
-          lab.keepPage("b", "drained");
-          assertThat(drain(lab, "b", "--dry-run").failed().output())
-              .contains("guest web would stay: no other host is available");
-          assertThat(lab.leasehold("b", "home", "web").failed().output())
-              .contains("guest web stays on labb: its home laba is ");
-          assertThat(drain(lab, "a", "--end").succeeded().output())
-              .contains("Away from laba: brief, snap, uefi, web.", "leasehold home --host laba");
-          lab.awaitEnd("a", "host_drained");
-          await("laba takes guests", () -> drain(lab, "b", "--dry-run", "--cold").code() == 0);
-          await("the drain has ended", () -> !status(lab, "b").contains("is drained"));
-          assertThat(running(lab, "a")).isEmpty();
+      reboot(lab, "shutdown");
+      for (String host : List.of("a", "b")) {
+        await("status names the drain", () -> status(lab, host).contains("host laba is drained"));
+      }
+      lab.keepPage("b", "drained");
+      assertThat(drain(lab, "b", "--dry-run").failed().output())
+          .contains("guest web would stay: no other host is available");
+      assertThat(lab.leasehold("b", "home", "web").failed().output())
+          .contains("guest web stays on labb: its home laba is ");
+      assertThat(drain(lab, "a", "--end").succeeded().output())
+          .contains("Away from laba: brief, snap, uefi, web.", "leasehold home --host laba");
+      lab.awaitEnd("a", "host_drained");
+      await("laba takes guests", () -> drain(lab, "b", "--dry-run", "--cold").code() == 0);
+      await("the drain has ended", () -> !status(lab, "b").contains("is drained"));
+      assertThat(running(lab, "a")).isEmpty();
 
-          lab.leasehold("b", "home", "snap", "uefi", "--set", "labb").succeeded();
-          await("two are away", () -> status(lab, "b").contains("away from laba: brief, web"));
-          lab.leasehold("b", "home").succeeded();
-          assertThat(running(lab, "a")).containsExactly("brief", "web");
-          await("all are at home", () -> !status(lab, "b").contains("away from"));
-        });
+      lab.leasehold("b", "home", "snap", "uefi", "--set", "labb").succeeded();
+      await("two are away", () -> status(lab, "b").contains("away from laba: brief, web"));
+      lab.leasehold("b", "home").succeeded();
+      assertThat(running(lab, "a")).containsExactly("brief", "web");
+      await("all are at home", () -> !status(lab, "b").contains("away from"));
+    });
   }
 
   @Test
   void theDryRunKnowsWhatLibvirtRefusesAndNoGuestIsShutDownForNothing() throws Exception {
-    play(
-        lab -> {
-          renameAfterAStayOnB(lab);
-          lab.sh("a", "truncate -s 1M " + LOCAL_ISO);
-          start(lab, "iso", cd(""));
-          start(lab, "optional", cd("startupPolicy='optional'"));
-          start(lab, "backup", "");
-          start(lab, "copy", "");
-          start(
-              lab,
-              "scratch",
-              "<disk type='file'><source file='%s'/><target dev='vdb'/><transient/></disk>"
-                  .formatted(lab.disk("base.raw")));
-          lab.sh(
-              "a",
-              """
-              echo "<domainbackup mode='pull'><server transport='unix' socket='/var/lib/libvirt/qemu/nbd'/></domainbackup>" |
-                virsh backup-begin backup /dev/stdin
-              virsh blockcopy copy vda %s/mirror.raw --transient-job
-              """
-                  .formatted(LibvirtLab.IMAGES));
-          startWithoutRecord(lab, "bare");
-          List<String> staying = List.of("backup", "bare", "copy", "renamed", "scratch");
-          List<String> pids = pids(lab, staying);
+    play(lab -> {
+      renameAfterAStayOnB(lab);
+      lab.sh("a", "truncate -s 1M " + LOCAL_ISO);
+      start(lab, "iso", cd(""));
+      start(lab, "optional", cd("startupPolicy='optional'"));
+      start(lab, "backup", "");
+      start(lab, "copy", "");
+      start(
+          lab,
+          "scratch",
+          "<disk type='file'><source file='%s'/><target dev='vdb'/><transient/></disk>"
+              .formatted(lab.disk("base.raw")));
+      lab.sh(
+          "a",
+          """
+          echo "<domainbackup mode='pull'><server transport='unix' socket='/var/lib/libvirt/qemu/nbd'/></domainbackup>" |
+            virsh backup-begin backup /dev/stdin
+          virsh blockcopy copy vda %s/mirror.raw --transient-job
+          """
+              .formatted(LibvirtLab.IMAGES));
+      startWithoutRecord(lab, "bare");
+      List<String> staying = List.of("backup", "bare", "copy", "renamed", "scratch");
+      List<String> pids = pids(lab, staying);
 
-          assertThat(foretold(lab, "a").failed().output())
-              .containsPattern("guest renamed stays: .* has its name or its UUID")
-              .contains("guest optional migrated to labb")
-              .contains("guest iso stays: host labb lacks a CD")
-              .contains("guest backup stays: a backup of it is under way")
-              .contains("guest copy stays: a block job")
-              .contains("guest scratch stays: libvirt does not migrate a guest with a transient");
-          assertThat(foretold(lab, "a", "--cold").failed().output())
-              .contains("guest iso moved cold to labb with an empty CD drive")
-              .containsPattern("guest bare stays: .* it has no record");
-          assertThat(running(lab, "a")).isEqualTo(staying);
-          assertThat(pids(lab, staying)).isEqualTo(pids);
-          assertThat(running(lab, "b")).containsExactly("iso", "optional");
+      assertThat(foretold(lab, "a").failed().output())
+          .containsPattern("guest renamed stays: .* has its name or its UUID")
+          .contains("guest optional migrated to labb")
+          .contains("guest iso stays: host labb lacks a CD")
+          .contains("guest backup stays: a backup of it is under way")
+          .contains("guest copy stays: a block job")
+          .contains("guest scratch stays: libvirt does not migrate a guest with a transient");
+      assertThat(foretold(lab, "a", "--cold").failed().output())
+          .contains("guest iso moved cold to labb with an empty CD drive")
+          .containsPattern("guest bare stays: .* it has no record");
+      assertThat(running(lab, "a")).isEqualTo(staying);
+      assertThat(pids(lab, staying)).isEqualTo(pids);
+      assertThat(running(lab, "b")).containsExactly("iso", "optional");
 
-          virsh(lab, "a", "domjobabort backup; blockjob copy vda --abort");
-          assertThat(foretold(lab, "a").failed().output())
-              .contains("guest backup migrated to labb", "guest copy migrated to labb");
-        });
+      virsh(lab, "a", "domjobabort backup; blockjob copy vda --abort");
+      assertThat(foretold(lab, "a").failed().output())
+          .contains("guest backup migrated to labb", "guest copy migrated to labb");
+    });
   }
 
   /** Starts a guest on host a of which host b has a definition under an earlier name. */
@@ -251,10 +246,9 @@ class DrainRuns {
         () ->
             lab.log(host)
                 .lines()
-                .anyMatch(
-                    line ->
-                        Stream.of("event=guest_moved ", "guest " + guest + " ", "how=\"" + how)
-                            .allMatch(line::contains)));
+                .anyMatch(line ->
+                    Stream.of("event=guest_moved ", "guest " + guest + " ", "how=\"" + how)
+                        .allMatch(line::contains)));
   }
 
   /** The guest's own HA is off, so only the destination in its record can have it started. */
@@ -463,58 +457,56 @@ class DrainRuns {
 
   @Test
   void guestsWaitForTheRebootOfTheirHostAndStartElsewhereIfItStaysAway() throws Exception {
-    play(
-        lab -> {
-          lab.sh("a", "truncate -s 1M " + LOCAL_ISO);
-          start(lab, "web", cd(""));
-          guest(lab, "off");
-          virsh(lab, "a", "start off");
-          await("off is recorded", () -> lab.leasehold("b", "guests", "off").code() == 0);
-          lab.destroy("a", "off");
-          await(
-              "its end is recorded",
-              () -> lab.leasehold("b", "guests", "off").output().contains("stopped"));
+    play(lab -> {
+      lab.sh("a", "truncate -s 1M " + LOCAL_ISO);
+      start(lab, "web", cd(""));
+      guest(lab, "off");
+      virsh(lab, "a", "start off");
+      await("off is recorded", () -> lab.leasehold("b", "guests", "off").code() == 0);
+      lab.destroy("a", "off");
+      await(
+          "its end is recorded",
+          () -> lab.leasehold("b", "guests", "off").output().contains("stopped"));
 
-          // From here on, each start of web is made without the CD that its definition names.
-          lab.sh("a", "rm " + LOCAL_ISO);
-          reboot(lab, "suspend");
-          awaitState(lab, "a", "running (restored)");
-          await("the event names the CD", () -> lab.log("a").contains(LOCAL_ISO + " is missing"));
-          assertThat(running(lab, "a")).containsExactly("web");
+      // From here on, each start of web is made without the CD that its definition names.
+      lab.sh("a", "rm " + LOCAL_ISO);
+      reboot(lab, "suspend");
+      awaitState(lab, "a", "running (restored)");
+      await("the event names the CD", () -> lab.log("a").contains(LOCAL_ISO + " is missing"));
+      assertThat(running(lab, "a")).containsExactly("web");
 
-          shutDown(lab, "suspend");
-          await(
-              "status names the offline host",
-              () -> status(lab, "b").contains("host laba is offline"));
-          await(
-              "web waits",
-              () ->
-                  lab.leasehold("b", "retire", "laba")
-                      .failed()
-                      .output()
-                      .contains("web  waits for its failover"));
-          assertThat(running(lab, "b")).isEmpty();
-          lab.keepPage("b", "reboot");
-          setRebootWait(lab, 5);
-          awaitState(lab, "b", "running (booted)");
-          lab.keepPage("b", "stayed-away");
-          setRebootWait(lab, 3600);
+      shutDown(lab, "suspend");
+      await(
+          "status names the offline host", () -> status(lab, "b").contains("host laba is offline"));
+      await(
+          "web waits",
+          () ->
+              lab.leasehold("b", "retire", "laba")
+                  .failed()
+                  .output()
+                  .contains("web  waits for its failover"));
+      assertThat(running(lab, "b")).isEmpty();
+      lab.keepPage("b", "reboot");
+      setRebootWait(lab, 5);
+      awaitState(lab, "b", "running (booted)");
+      lab.keepPage("b", "stayed-away");
+      setRebootWait(lab, 3600);
 
-          // The memory that laba has saved is stale now.
-          lab.run("boot", "a").succeeded();
-          await("laba undefines web", () -> !virsh(lab, "a", "list --all --name").contains("web"));
-          await("laba takes web", () -> drain(lab, "b", "--dry-run").code() == 0);
-          drain(lab, "b").succeeded();
-          drain(lab, "b", "--end").succeeded();
-          // That memory was put aside, and is not restored even if somebody puts it back.
-          lab.sh("a", "cd /var/lib/libvirt/qemu/save; mv web.save.left-* web.save");
-          virsh(lab, "a", "desc web --config pending-change");
-          reboot(lab, "shutdown");
-          awaitState(lab, "a", "running (booted)");
-          assertThat(virsh(lab, "a", "desc web --live")).contains("pending-change");
-          assertThat(virsh(lab, "a", "domblklist web")).doesNotContain(LOCAL_ISO);
-          assertThat(virsh(lab, "a", "domblklist web --inactive")).contains(LOCAL_ISO);
-        });
+      // The memory that laba has saved is stale now.
+      lab.run("boot", "a").succeeded();
+      await("laba undefines web", () -> !virsh(lab, "a", "list --all --name").contains("web"));
+      await("laba takes web", () -> drain(lab, "b", "--dry-run").code() == 0);
+      drain(lab, "b").succeeded();
+      drain(lab, "b", "--end").succeeded();
+      // That memory was put aside, and is not restored even if somebody puts it back.
+      lab.sh("a", "cd /var/lib/libvirt/qemu/save; mv web.save.left-* web.save");
+      virsh(lab, "a", "desc web --config pending-change");
+      reboot(lab, "shutdown");
+      awaitState(lab, "a", "running (booted)");
+      assertThat(virsh(lab, "a", "desc web --live")).contains("pending-change");
+      assertThat(virsh(lab, "a", "domblklist web")).doesNotContain(LOCAL_ISO);
+      assertThat(virsh(lab, "a", "domblklist web --inactive")).contains(LOCAL_ISO);
+    });
   }
 
   @Test

@@ -35,19 +35,16 @@ class FastFailoverRuns {
   void theGuestOfADeadHostRunsOnTheOtherOne() throws Exception {
     LibvirtLab.require();
     try (LibvirtLab lab = LibvirtLab.up(Map.of("WDMD_FIRE", "15", "CONF_LINES", CONF))) {
-      lab.explained(
-          () -> {
-            prepare(lab);
-            long cut = System.nanoTime();
-            lab.run("cut", "a").succeeded();
-            showsTheFailoverOnceItIsNotified(lab);
-            eventually(
-                "web runs on b", LONG, () -> lab.log("b").contains("guest web was restarted"));
-            Duration down = Duration.ofNanos(System.nanoTime() - cut);
-            assertThat(lab.state("b", "web")).isEqualTo("running");
-            System.out.println(
-                "from the power cut to the running guest: " + down.toSeconds() + " s");
-          });
+      lab.explained(() -> {
+        prepare(lab);
+        long cut = System.nanoTime();
+        lab.run("cut", "a").succeeded();
+        showsTheFailoverOnceItIsNotified(lab);
+        eventually("web runs on b", LONG, () -> lab.log("b").contains("guest web was restarted"));
+        Duration down = Duration.ofNanos(System.nanoTime() - cut);
+        assertThat(lab.state("b", "web")).isEqualTo("running");
+        System.out.println("from the power cut to the running guest: " + down.toSeconds() + " s");
+      });
     }
   }
 

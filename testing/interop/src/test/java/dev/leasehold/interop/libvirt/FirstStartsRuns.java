@@ -81,11 +81,10 @@ class FirstStartsRuns {
     CyclicBarrier together = new CyclicBarrier(2);
     List<Callable<String>> starts = new ArrayList<>();
     for (Virsh session : sessions) {
-      starts.add(
-          () -> {
-            together.await();
-            return session.execute("attach-disk " + GUEST + " " + disk + " sda --targetbus scsi");
-          });
+      starts.add(() -> {
+        together.await();
+        return session.execute("attach-disk " + GUEST + " " + disk + " sda --targetbus scsi");
+      });
     }
     List<String> answers = pool.invokeAll(starts).stream().map(Future::resultNow).toList();
     assertThat(answers).as("round %d", round).filteredOn(Virsh::isDone).hasSize(1);
@@ -108,12 +107,10 @@ class FirstStartsRuns {
   private static void onlyWholeLeases(Path directory) throws IOException {
     try (Stream<Path> files = Files.list(directory)) {
       assertThat(files.filter(file -> !file.endsWith(".leasehold")))
-          .allSatisfy(
-              file -> {
-                assertThat(file.getFileName().toString())
-                    .matches("[0-9a-f]{32}|__LIBVIRT__DISKS__");
-                assertThat(file).hasSize(LEASE_SIZE);
-              });
+          .allSatisfy(file -> {
+            assertThat(file.getFileName().toString()).matches("[0-9a-f]{32}|__LIBVIRT__DISKS__");
+            assertThat(file).hasSize(LEASE_SIZE);
+          });
     }
   }
 }

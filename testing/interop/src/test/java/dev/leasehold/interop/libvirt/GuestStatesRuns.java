@@ -40,13 +40,12 @@ class GuestStatesRuns {
   void theClusterKnowsWhichGuestsShouldRun() throws Exception {
     LibvirtLab.require();
     try (LibvirtLab lab = LibvirtLab.up(Map.of("CONF_LINES", CONF, "WDMD_FIRE", "30"))) {
-      lab.explained(
-          () -> {
-            setUp(lab);
-            crashes(lab);
-            migration(lab);
-            powerCut(lab);
-          });
+      lab.explained(() -> {
+        setUp(lab);
+        crashes(lab);
+        migration(lab);
+        powerCut(lab);
+      });
     }
   }
 

@@ -161,11 +161,10 @@ final class LeaseCheck {
   private Set<Held> onDisk() {
     Set<Held> found = new HashSet<>();
     MemorySegment hosts = bytes(directory.resolve(LOCKSPACE));
-    disks.forEach(
-        (name, disk) -> {
-          Path file = directory.resolve(name);
-          contentIfThere(file).ifPresent(lease -> found.addAll(holders(disk, name, lease, hosts)));
-        });
+    disks.forEach((name, disk) -> {
+      Path file = directory.resolve(name);
+      contentIfThere(file).ifPresent(lease -> found.addAll(holders(disk, name, lease, hosts)));
+    });
     found.removeIf(held -> !counted.contains(held.host()));
     return found;
   }

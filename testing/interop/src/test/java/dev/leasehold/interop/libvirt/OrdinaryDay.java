@@ -157,11 +157,10 @@ final class OrdinaryDay implements AutoCloseable {
 
   /** Nobody gets the guest's disk on that host, now or while others may just not know yet. */
   void isRefusedForLong(String host, String guest) {
-    untilHostsCountAsDead(
-        () ->
-            assertThat(lab.start(host, guest).output())
-                .as("host a says: " + lab.log("a"))
-                .contains("is in use"));
+    untilHostsCountAsDead(() ->
+        assertThat(lab.start(host, guest).output())
+            .as("host a says: " + lab.log("a"))
+            .contains("is in use"));
   }
 
   /** Repeats a check, the last time when a host that stopped renewing now would be dead. */
@@ -214,11 +213,10 @@ final class OrdinaryDay implements AutoCloseable {
     }
     hosts.keySet().removeIf(process -> !hasWritten(process));
     Set<Writer> found = new HashSet<>();
-    hosts.forEach(
-        (process, host) ->
-            DISK.matcher(read(process, "cmdline"))
-                .results()
-                .forEach(disk -> found.add(new Writer(host, disk.group()))));
+    hosts.forEach((process, host) ->
+        DISK.matcher(read(process, "cmdline"))
+            .results()
+            .forEach(disk -> found.add(new Writer(host, disk.group()))));
     return found;
   }
 

@@ -25,11 +25,10 @@ final class SideBySide implements AutoCloseable {
   }
 
   private static Future<?> submit(ExecutorService pool, Story story) {
-    return pool.submit(
-        () -> {
-          story.run();
-          return story;
-        });
+    return pool.submit(() -> {
+      story.run();
+      return story;
+    });
   }
 
   /** Its end, and how it failed if it did. */

@@ -30,13 +30,12 @@ class SplitStorageRuns {
     Programs.needFuse();
     Map<String, String> settings = Map.of("CONF_LINES", CONF, "LEASES_FS", LibvirtLab.faultFs());
     try (LibvirtLab lab = LibvirtLab.up(settings)) {
-      lab.explained(
-          () -> {
-            split(lab);
-            nothingIsStarted(lab);
-            theAlarmOutlastsARestart(lab);
-            theOtherHostIsFenced(lab);
-          });
+      lab.explained(() -> {
+        split(lab);
+        nothingIsStarted(lab);
+        theAlarmOutlastsARestart(lab);
+        theOtherHostIsFenced(lab);
+      });
     }
   }
 

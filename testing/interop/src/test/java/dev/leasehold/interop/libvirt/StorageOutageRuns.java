@@ -80,20 +80,19 @@ class StorageOutageRuns {
         "io_timeout = %d\nwatchdog_fire_timeout = %d\ngrace_period = 2\nrestart_guests = \"chosen\"\nmetrics_listen = \"127.0.0.1:9760\""
             .formatted(IO_TIMEOUT, FIRE_TIMEOUT));
     try (LibvirtLab lab = LibvirtLab.up(settings)) {
-      lab.explained(
-          () -> {
-            String web = lab.disk("web.raw");
-            lab.define("a", "web", web);
-            String xml = lab.virsh("a", "dumpxml", "web").succeeded().output();
-            lab.sh("b", "virsh define /dev/stdin <<'END'\n%s\nEND".formatted(xml));
-            lab.define("b", "db", lab.disk("db.raw"));
-            lab.start("a", "web").succeeded();
-            lab.start("b", "db").succeeded();
-            awaitStatus(lab, "a", "storage outage   stops the guests after 40 s");
-            lab.leasehold("a", "maintenance", "storage", "20m").failed();
-            lab.leasehold("a", "stores", "convert", "--to", "leasehold").succeeded();
-            story.accept(lab);
-          });
+      lab.explained(() -> {
+        String web = lab.disk("web.raw");
+        lab.define("a", "web", web);
+        String xml = lab.virsh("a", "dumpxml", "web").succeeded().output();
+        lab.sh("b", "virsh define /dev/stdin <<'END'\n%s\nEND".formatted(xml));
+        lab.define("b", "db", lab.disk("db.raw"));
+        lab.start("a", "web").succeeded();
+        lab.start("b", "db").succeeded();
+        awaitStatus(lab, "a", "storage outage   stops the guests after 40 s");
+        lab.leasehold("a", "maintenance", "storage", "20m").failed();
+        lab.leasehold("a", "stores", "convert", "--to", "leasehold").succeeded();
+        story.accept(lab);
+      });
     }
   }
 
@@ -227,11 +226,10 @@ class StorageOutageRuns {
   /** The process ids of the guests, and of the command of {@code leasehold run}. */
   private static String processes(LibvirtLab lab) {
     return Stream.of("a", "b")
-        .map(
-            host ->
-                lab.on(host, "pgrep", "-f", "^[^ ]*qemu-system.*guest=|^sleep 3000")
-                    .succeeded()
-                    .output())
+        .map(host ->
+            lab.on(host, "pgrep", "-f", "^[^ ]*qemu-system.*guest=|^sleep 3000")
+                .succeeded()
+                .output())
         .collect(Collectors.joining());
   }
 

@@ -185,11 +185,10 @@ final class Story {
   /** Waits until the daemon has forgotten this process. */
   private void gone() throws Exception {
     while (client.status(0).stream()
-        .anyMatch(
-            state ->
-                (state.type() == WireState.CLIENT && state.data32() == PID)
-                    || (state.type() == WireState.RESOURCE
-                        && !state.property("list").equals("orphan")))) {
+        .anyMatch(state ->
+            (state.type() == WireState.CLIENT && state.data32() == PID)
+                || (state.type() == WireState.RESOURCE
+                    && !state.property("list").equals("orphan")))) {
       Thread.sleep(20);
     }
   }

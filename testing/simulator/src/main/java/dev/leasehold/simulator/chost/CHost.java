@@ -368,12 +368,11 @@ public final class CHost implements Node {
     @Override
     public List<String> held() {
       List<String> held = new ArrayList<>();
-      leases.forEach(
-          (resource, lease) -> {
-            if (lease.stage == Stage.HELD && lease.holders.contains(this)) {
-              held.add(resource);
-            }
-          });
+      leases.forEach((resource, lease) -> {
+        if (lease.stage == Stage.HELD && lease.holders.contains(this)) {
+          held.add(resource);
+        }
+      });
       return held;
     }
 

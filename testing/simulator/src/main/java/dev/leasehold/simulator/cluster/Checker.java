@@ -284,11 +284,10 @@ final class Checker implements SimDisk.Monitor {
   /** Records that a process uses a disk as a sharer from now on. */
   void downgraded(SimProcess process, String resource) {
     uses.getOrDefault(resource, new ArrayList<>())
-        .replaceAll(
-            use ->
-                use.process == process
-                    ? new Use(resource, use.machine, process, true, use.since, use.period)
-                    : use);
+        .replaceAll(use ->
+            use.process == process
+                ? new Use(resource, use.machine, process, true, use.since, use.period)
+                : use);
     periods.computeIfPresent(resource, (key, last) -> new Period(last.number, true));
   }
 

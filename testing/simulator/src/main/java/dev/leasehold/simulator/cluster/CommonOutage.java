@@ -51,14 +51,13 @@ final class CommonOutage {
 
   private boolean allSay(Predicate<OutageView> good) {
     return world.machines().stream()
-        .allMatch(
-            machine ->
-                world
-                    .witnesses()
-                    .viewOf(machine)
-                    .filter(view -> !view.isOverdue())
-                    .filter(good)
-                    .isPresent());
+        .allMatch(machine ->
+            world
+                .witnesses()
+                .viewOf(machine)
+                .filter(view -> !view.isOverdue())
+                .filter(good)
+                .isPresent());
   }
 
   /**

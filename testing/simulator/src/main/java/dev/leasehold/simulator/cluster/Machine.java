@@ -402,14 +402,13 @@ final class Machine {
     Daemon now = daemon;
     if (now != null) {
       now.node()
-          .onNextJournalEntry(
-              () -> {
-                if (!world.closing()) {
-                  log("in the middle of a note:");
-                  killDaemon();
-                  now.context().enter();
-                }
-              });
+          .onNextJournalEntry(() -> {
+            if (!world.closing()) {
+              log("in the middle of a note:");
+              killDaemon();
+              now.context().enter();
+            }
+          });
     }
   }
 

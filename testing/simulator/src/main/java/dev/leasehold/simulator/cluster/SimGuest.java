@@ -101,15 +101,14 @@ final class SimGuest {
   /** The connection ends with the process; the daemon notices a little later. */
   private void closeWithProcess(Node.Client client) {
     Scheduler scheduler = operator.context().scheduler();
-    process.onEnd(
-        () ->
-            scheduler.after(
-                dice.between(100_000, 5_000_000),
-                () -> {
-                  if (!operator.context().group().dead()) {
-                    scheduler.start(operator.context().group(), "close", client::close);
-                  }
-                }));
+    process.onEnd(() ->
+        scheduler.after(
+            dice.between(100_000, 5_000_000),
+            () -> {
+              if (!operator.context().group().dead()) {
+                scheduler.start(operator.context().group(), "close", client::close);
+              }
+            }));
   }
 
   /** Sometimes adds a higher num_hosts to a wanted lease, for the hosts with high ids. */

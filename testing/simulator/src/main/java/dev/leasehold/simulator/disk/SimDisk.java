@@ -96,13 +96,12 @@ public final class SimDisk {
     int size = image.geometry().sectorSize();
     image
         .pieces()
-        .forEach(
-            (at, piece) -> {
-              for (int from = 0; from < piece.length; from += size) {
-                byte[] sector = Arrays.copyOfRange(piece, from, from + size);
-                overwrite(file, (int) ((at + from) / size), sector);
-              }
-            });
+        .forEach((at, piece) -> {
+          for (int from = 0; from < piece.length; from += size) {
+            byte[] sector = Arrays.copyOfRange(piece, from, from + size);
+            overwrite(file, (int) ((at + from) / size), sector);
+          }
+        });
   }
 
   /** Removes a file name, without a host's I/O. Hosts that have the file open can still use it. */

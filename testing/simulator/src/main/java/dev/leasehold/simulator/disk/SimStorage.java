@@ -162,12 +162,11 @@ public final class SimStorage implements Storage {
     SimFile file = disk.newFile(path, content.size());
     content
         .pieces()
-        .forEach(
-            (offset, bytes) -> {
-              for (int at = 0; at < bytes.length; at += file.unit()) {
-                file.put(Math.toIntExact((offset + at) / file.unit()), bytes, at);
-              }
-            });
+        .forEach((offset, bytes) -> {
+          for (int at = 0; at < bytes.length; at += file.unit()) {
+            file.put(Math.toIntExact((offset + at) / file.unit()), bytes, at);
+          }
+        });
     return file;
   }
 

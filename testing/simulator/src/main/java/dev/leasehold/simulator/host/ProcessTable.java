@@ -38,11 +38,10 @@ public final class ProcessTable {
     SimProcess process = new SimProcess(scheduler, id, name, signalBehavior);
     byPid.put(next, process);
     advance();
-    process.onEnd(
-        () -> {
-          byPid.remove(id.pid(), process);
-          ended.put(id, process);
-        });
+    process.onEnd(() -> {
+      byPid.remove(id.pid(), process);
+      ended.put(id, process);
+    });
     return process;
   }
 

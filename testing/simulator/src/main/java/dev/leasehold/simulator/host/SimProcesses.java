@@ -90,11 +90,10 @@ public final class SimProcesses implements Processes {
     if (argv.size() > 1) {
       table
           .find(Integer.parseInt(argv.get(1)))
-          .ifPresent(
-              process -> {
-                process.stopped();
-                process.stop();
-              });
+          .ifPresent(process -> {
+            process.stopped();
+            process.stop();
+          });
     }
     return true;
   }
@@ -157,19 +156,18 @@ public final class SimProcesses implements Processes {
     @Override
     public void onExit(Runnable action) {
       context.enter();
-      process.onEnd(
-          () ->
-              context
-                  .scheduler()
-                  .after(
-                      NOTICE,
-                      () -> {
-                        if (!context.group().dead()) {
-                          context
-                              .scheduler()
-                              .start(context.group(), "exit of " + process.name(), action);
-                        }
-                      }));
+      process.onEnd(() ->
+          context
+              .scheduler()
+              .after(
+                  NOTICE,
+                  () -> {
+                    if (!context.group().dead()) {
+                      context
+                          .scheduler()
+                          .start(context.group(), "exit of " + process.name(), action);
+                    }
+                  }));
     }
 
     @Override

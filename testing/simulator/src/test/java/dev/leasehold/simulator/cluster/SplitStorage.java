@@ -145,12 +145,11 @@ final class SplitStorage implements AutoCloseable {
   private Optional<String> noneHolds(List<SimProcess> guests) {
     return stage
         .violation()
-        .or(
-            () ->
-                guests.stream()
-                    .filter(stage::holds)
-                    .findAny()
-                    .map(guest -> "granted: " + guest.name() + " got a disk on split storage"));
+        .or(() ->
+            guests.stream()
+                .filter(stage::holds)
+                .findAny()
+                .map(guest -> "granted: " + guest.name() + " got a disk on split storage"));
   }
 
   private Optional<String> bothKnow(boolean isSplit) {

@@ -34,20 +34,9 @@ final class Stage implements AutoCloseable {
       long seed, boolean watchdog, boolean autoIds, Map<Fault, Double> faults, int... ioTimeouts) {
     List<HostPlan> hosts =
         IntStream.rangeClosed(1, ioTimeouts.length)
-            .mapToObj(
-                lane ->
-                    new HostPlan(
-                        lane,
-                        lane,
-                        "",
-                        false,
-                        ioTimeouts[lane - 1],
-                        0,
-                        0,
-                        false,
-                        false,
-                        false,
-                        false))
+            .mapToObj(lane ->
+                new HostPlan(
+                    lane, lane, "", false, ioTimeouts[lane - 1], 0, 0, false, false, false, false))
             .toList();
     this.world =
         new World(

@@ -212,11 +212,10 @@ public final class WorstCase implements SimDisk.Monitor {
   private void hold(Machine machine, Machine.Daemon daemon) {
     SimProcess process =
         machine.processes().start("holder", new SimProcess.SignalBehavior(true, true, SECOND));
-    process.onEnd(
-        () -> {
-          resetAt = world.scheduler().now();
-          world.checker().processEnded(process);
-        });
+    process.onEnd(() -> {
+      resetAt = world.scheduler().now();
+      world.checker().processEnded(process);
+    });
     held = acquire(machine, daemon, process, scene.way() == Way.SHARED);
   }
 

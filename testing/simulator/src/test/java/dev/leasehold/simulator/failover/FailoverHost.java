@@ -192,17 +192,16 @@ final class FailoverHost {
 
   /** Cuts the power. The host boots again after a while, which may be a long one. */
   void reset(String cause) {
-    daemon.ifPresent(
-        running -> {
-          log("is reset: " + cause);
-          world.count("reset: " + cause);
-          daemon = Optional.empty();
-          mayCountAsDead();
-          running.kill();
-          if (!traits.contains(Trait.STAYS_OFF)) {
-            world.scheduler().after(dice.between(10, 300) * World.SECOND, this::boot);
-          }
-        });
+    daemon.ifPresent(running -> {
+      log("is reset: " + cause);
+      world.count("reset: " + cause);
+      daemon = Optional.empty();
+      mayCountAsDead();
+      running.kill();
+      if (!traits.contains(Trait.STAYS_OFF)) {
+        world.scheduler().after(dice.between(10, 300) * World.SECOND, this::boot);
+      }
+    });
   }
 
   void diePermanently() {
@@ -215,19 +214,18 @@ final class FailoverHost {
     daemon
         .map(SimDaemon::group)
         .filter(group -> !group.paused())
-        .ifPresent(
-            group -> {
-              log("its daemon stands still for " + nanos / World.SECOND + " s");
-              group.pause();
-              world
-                  .scheduler()
-                  .after(
-                      nanos,
-                      () -> {
-                        mayCountAsDead();
-                        group.resume();
-                      });
-            });
+        .ifPresent(group -> {
+          log("its daemon stands still for " + nanos / World.SECOND + " s");
+          group.pause();
+          world
+              .scheduler()
+              .after(
+                  nanos,
+                  () -> {
+                    mayCountAsDead();
+                    group.resume();
+                  });
+        });
   }
 
   /** Adds a line to the timeline. */

@@ -339,13 +339,9 @@ public final class FailoverRun implements World.Driver {
     if (choice == 11) {
       HoldMode mode = dice.chance(0.7) ? HoldMode.SHARED : HoldMode.EXCLUSIVE;
       Duration time = Duration.ofSeconds(dice.between(1, 30));
-      somewhere.ifPresent(
-          it ->
-              byHand(
-                  it,
-                  guest,
-                  "leasehold run " + mode,
-                  () -> it.libvirt().useDisk(guest, mode, time)));
+      somewhere.ifPresent(it ->
+          byHand(
+              it, guest, "leasehold run " + mode, () -> it.libvirt().useDisk(guest, mode, time)));
     } else if (choice == 12 && guest.isRecordedAsRunning()) {
       running.orElseThrow().host().log("the lease files of " + guest + " are removed");
       guest.losesLeaseFiles();
@@ -371,16 +367,15 @@ public final class FailoverRun implements World.Driver {
       }
     } else if (choice < 5) {
       boolean isPersistent = dice.chance(0.6);
-      somewhere.ifPresent(
-          daemon ->
-              byHand(
-                  daemon,
-                  guest,
-                  "virsh migrate",
-                  () ->
-                      daemon
-                          .libvirt()
-                          .receive(running.get(), isPersistent, SimLibvirt.MigrationStep.END)));
+      somewhere.ifPresent(daemon ->
+          byHand(
+              daemon,
+              guest,
+              "virsh migrate",
+              () ->
+                  daemon
+                      .libvirt()
+                      .receive(running.get(), isPersistent, SimLibvirt.MigrationStep.END)));
     } else {
       writeFirmware(guest); // A guest changes its TPM in the last moment of a shutdown.
       Optional<SimDaemon> own = running.get().host().daemon();
@@ -529,13 +524,11 @@ public final class FailoverRun implements World.Driver {
       pass(20);
     }
     unfulfilled()
-        .ifPresent(
-            guest ->
-                scheduler.fail(
-                    "unfulfilled",
-                    "%s of %s has no alarm: %s"
-                        .formatted(
-                            guest.wishes(), guest, guest.stored().map(SharedRecords::brief))));
+        .ifPresent(guest ->
+            scheduler.fail(
+                "unfulfilled",
+                "%s of %s has no alarm: %s"
+                    .formatted(guest.wishes(), guest, guest.stored().map(SharedRecords::brief))));
     missing().ifPresent(guest -> scheduler.fail("stays-down", guest.describe()));
     for (int second = 0;
         second < MESSAGE_SECONDS + (isSlow ? SLOW_TIMEOUTS * timing.ioTimeout() : 0)

@@ -58,11 +58,10 @@ final class HeadlineCheck {
             .ifPresent(it -> world.messages().check(daemon.host(), it));
     Optional<Vm> overdue =
         world.guests().stream()
-            .filter(
-                it ->
-                    it.nanosWithoutWrite() > limit(timing).toNanos()
-                        && !it.isLeftStopped()
-                        && isKnowable(it))
+            .filter(it ->
+                it.nanosWithoutWrite() > limit(timing).toNanos()
+                    && !it.isLeftStopped()
+                    && isKnowable(it))
             .findFirst();
     if (overdue.isEmpty()) {
       return;

@@ -121,14 +121,13 @@ final class HostFiles implements LocalDefinitions, FirmwareNotes {
   @Override
   public Optional<Definition.Local> find(UUID guest, String name) {
     return defined(guest)
-        .map(
-            it ->
-                new Definition.Local(
-                    it.definition().name(),
-                    it.definition().xml(),
-                    it.definition().guest().diskNames(),
-                    it.written(),
-                    it.hasAutostart()));
+        .map(it ->
+            new Definition.Local(
+                it.definition().name(),
+                it.definition().xml(),
+                it.definition().guest().diskNames(),
+                it.written(),
+                it.hasAutostart()));
   }
 
   @Override
@@ -142,28 +141,24 @@ final class HostFiles implements LocalDefinitions, FirmwareNotes {
   public Optional<Namesake> namesakeOf(GuestRecord guest) {
     String name = guest.guest().name();
     return otherCalled(name, guest.uuid())
-        .map(
-            other ->
-                new Namesake(
-                    guest,
-                    other.uuid(),
-                    find(other.uuid(), name).orElseThrow(),
-                    other.diskNames(),
-                    host.daemon()
-                        .filter(it -> it.libvirt().hasProcess(other.uuid(), name))
-                        .isPresent(),
-                    false));
+        .map(other ->
+            new Namesake(
+                guest,
+                other.uuid(),
+                find(other.uuid(), name).orElseThrow(),
+                other.diskNames(),
+                host.daemon().filter(it -> it.libvirt().hasProcess(other.uuid(), name)).isPresent(),
+                false));
   }
 
   @Override
   public Map<UUID, GuestNote.Autostart> autostarts() {
     Map<UUID, GuestNote.Autostart> due = new TreeMap<>();
-    definitions.forEach(
-        (guest, it) -> {
-          if (it.hasAutostart()) {
-            due.put(guest, new GuestNote.Autostart(it.definition().name(), false, true));
-          }
-        });
+    definitions.forEach((guest, it) -> {
+      if (it.hasAutostart()) {
+        due.put(guest, new GuestNote.Autostart(it.definition().name(), false, true));
+      }
+    });
     return due;
   }
 
@@ -177,15 +172,11 @@ final class HostFiles implements LocalDefinitions, FirmwareNotes {
       RecordWithArchive kept, Definition.Local edited) {
     SimArchive archive = SimArchive.of(kept.archive(), world);
     return defined(kept.record().uuid())
-        .map(
-            it ->
-                new RecordWithArchive(
-                    kept.record().hasRun()
-                        ? kept.record()
-                        : described(kept.record(), it.definition()),
-                    new SimArchive(
-                            archive.running(), Optional.of(it.definition()), archive.firmware())
-                        .packed()));
+        .map(it ->
+            new RecordWithArchive(
+                kept.record().hasRun() ? kept.record() : described(kept.record(), it.definition()),
+                new SimArchive(archive.running(), Optional.of(it.definition()), archive.firmware())
+                    .packed()));
   }
 
   private GuestRecord described(GuestRecord unrun, SimDefinition defined) {
@@ -254,10 +245,9 @@ final class HostFiles implements LocalDefinitions, FirmwareNotes {
   private GuestArchive withFiles(
       GuestArchive archive, Map<FirmwareKind, FirmwareFile> files, Set<FirmwareKind> kinds) {
     SimArchive content = SimArchive.of(archive, world);
-    kinds.forEach(
-        kind ->
-            Optional.ofNullable(files.get(kind))
-                .ifPresent(it -> content.firmware().put(kind, it.value())));
+    kinds.forEach(kind ->
+        Optional.ofNullable(files.get(kind))
+            .ifPresent(it -> content.firmware().put(kind, it.value())));
     return content.packed();
   }
 
@@ -336,15 +326,14 @@ final class HostFiles implements LocalDefinitions, FirmwareNotes {
     @Override
     public List<Copy> copies() {
       return started.guest().firmwareKinds().stream()
-          .map(
-              kind ->
-                  new Copy(
-                      kind,
-                      pathOf(started.guest(), kind),
-                      Optional.ofNullable(files().get(kind)).map(FirmwareFile::written),
-                      true,
-                      false,
-                      recorded(kind)))
+          .map(kind ->
+              new Copy(
+                  kind,
+                  pathOf(started.guest(), kind),
+                  Optional.ofNullable(files().get(kind)).map(FirmwareFile::written),
+                  true,
+                  false,
+                  recorded(kind)))
           .toList();
     }
 

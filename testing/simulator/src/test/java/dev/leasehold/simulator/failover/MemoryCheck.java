@@ -43,9 +43,8 @@ final class MemoryCheck {
     long decided = decidedAt.get(qemu);
     List<Qemu> counted =
         running.stream()
-            .filter(
-                it ->
-                    decidedAt.containsKey(it) || createdAt.getOrDefault(it, 0L) < decided - NOTICED)
+            .filter(it ->
+                decidedAt.containsKey(it) || createdAt.getOrDefault(it, 0L) < decided - NOTICED)
             .toList();
     long used = counted.stream().mapToLong(it -> it.definition().memory()).sum();
     long total = host.memory() * host.world().settings().restarts().overcommit() / 100;

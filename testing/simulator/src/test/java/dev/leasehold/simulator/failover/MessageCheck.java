@@ -168,12 +168,11 @@ final class MessageCheck {
   /** Returns the run in which a guest has written all the time since another time. */
   private Optional<Run> steadyRun(String guest, long since) {
     return runsOf(guest)
-        .filter(
-            it ->
-                it.since() < since
-                    && it.qemu().runs()
-                    && it.qemu().halt().isEmpty()
-                    && it.qemu().steadySince() < since)
+        .filter(it ->
+            it.since() < since
+                && it.qemu().runs()
+                && it.qemu().halt().isEmpty()
+                && it.qemu().steadySince() < since)
         .findAny();
   }
 
@@ -221,13 +220,12 @@ final class MessageCheck {
     require(
         hasLeft || hasMissedRenewal(host, lately()), "false-absence", speaker, incident.summary());
     said.lastHeartbeat()
-        .ifPresent(
-            at ->
-                require(
-                    isLastHeartbeat(timeOf(at, speaker), said.member(), lately(), speaker),
-                    "false-absence",
-                    speaker,
-                    said));
+        .ifPresent(at ->
+            require(
+                isLastHeartbeat(timeOf(at, speaker), said.member(), lately(), speaker),
+                "false-absence",
+                speaker,
+                said));
     for (Guest guest : incident.guests()) {
       require(
           steadyRun(guest.name(), lately())
@@ -266,10 +264,9 @@ final class MessageCheck {
         boolean hasLanded =
             !host.equals(speaker)
                 && heartbeats.entrySet().stream()
-                    .anyMatch(
-                        it ->
-                            it.getKey().hostId() == host.hostId()
-                                && it.getValue().ceilingKey(lately()) != null);
+                    .anyMatch(it ->
+                        it.getKey().hostId() == host.hostId()
+                            && it.getValue().ceilingKey(lately()) != null);
         require(
             hasLanded || renewalsOf(host).ceiling(lately()) != null,
             "false-end",
@@ -298,11 +295,10 @@ final class MessageCheck {
     Optional<Run> real =
         runsOf(restart.guest())
             .filter(it -> it.how() == Vm.Start.RESTART && it.qemu().host().equals(host))
-            .filter(
-                it ->
-                    it.since() <= at + ROUNDING
-                        && (it.since() >= at - ROUNDING - (now() - lately())
-                            || hasMissedRenewal(host, it.since())))
+            .filter(it ->
+                it.since() <= at + ROUNDING
+                    && (it.since() >= at - ROUNDING - (now() - lately())
+                        || hasMissedRenewal(host, it.since())))
             .reduce((_, later) -> later);
     require(real.isPresent(), "false-restart", speaker, restart);
     if (real.isEmpty()) {
@@ -328,13 +324,12 @@ final class MessageCheck {
     }
     restart
         .silence()
-        .ifPresent(
-            it ->
-                require(
-                    isLastHeartbeat(at - it.toNanos(), restart.lost(), at, host),
-                    "false-restart",
-                    speaker,
-                    restart));
+        .ifPresent(it ->
+            require(
+                isLastHeartbeat(at - it.toNanos(), restart.lost(), at, host),
+                "false-restart",
+                speaker,
+                restart));
     world.count("checked: a restart");
   }
 

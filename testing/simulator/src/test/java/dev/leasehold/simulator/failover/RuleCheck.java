@@ -51,18 +51,17 @@ final class RuleCheck {
     FailoverFacts facts =
         world
             .records()
-            .run(
-                store ->
-                    new FailoverFacts(
-                        store.records(),
-                        store.offers(),
-                        store.policies(),
-                        member ->
-                            world.hosts().stream()
-                                .flatMap(it -> it.daemon().stream())
-                                .anyMatch(it -> it.watch().member().equals(Optional.of(member))),
-                        world.settings().restarts()::rank,
-                        world.now()));
+            .run(store ->
+                new FailoverFacts(
+                    store.records(),
+                    store.offers(),
+                    store.policies(),
+                    member ->
+                        world.hosts().stream()
+                            .flatMap(it -> it.daemon().stream())
+                            .anyMatch(it -> it.watch().member().equals(Optional.of(member))),
+                    world.settings().restarts()::rank,
+                    world.now()));
     return new FailoverForecast(facts)
         .choices().stream()
             .filter(it -> it.guest().run().machine().equals(host.machine()))
@@ -88,11 +87,10 @@ final class RuleCheck {
       world.count(
           choice
               .best()
-              .map(
-                  it ->
-                      it.fit().breach().isPresent()
-                          ? "forecast: breaks a rule"
-                          : "forecast: fails over")
+              .map(it ->
+                  it.fit().breach().isPresent()
+                      ? "forecast: breaks a rule"
+                      : "forecast: fails over")
               .orElse("forecast: stays down"));
     }
   }

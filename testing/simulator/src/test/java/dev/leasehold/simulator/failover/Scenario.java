@@ -155,11 +155,8 @@ public final class Scenario implements World.Driver {
   public void reaches(SimMoves.Step step, FailoverHost host, Vm guest) {
     Optional.ofNullable(ambushes.remove(optionOf(step) + "/" + guest))
         .or(() -> Optional.ofNullable(ambushes.remove(optionOf(step))))
-        .ifPresent(
-            line ->
-                world
-                    .scheduler()
-                    .after(0, () -> Stream.of(line.split("; ")).forEach(this::command)));
+        .ifPresent(line ->
+            world.scheduler().after(0, () -> Stream.of(line.split("; ")).forEach(this::command)));
   }
 
   @Override
@@ -254,20 +251,19 @@ public final class Scenario implements World.Driver {
     setRules(guest, options, "");
     value(options, "on")
         .map(this::host)
-        .ifPresent(
-            host -> {
-              host.files().define(definition);
-              if (options.contains("autostart")) {
-                host.files().setAutostart(guest.uuid());
-              }
-              await(host, () -> host.daemon().orElseThrow().libvirt().startByHand(definition));
-              guest.firmwareKinds().forEach(guest::writeFirmware);
-              world.pass(AFTER_LINE);
-              world
-                  .hosts()
-                  .forEach(it -> it.daemon().ifPresent(daemon -> daemon.controllers().offerSoon()));
-              world.pass(AFTER_LINE);
-            });
+        .ifPresent(host -> {
+          host.files().define(definition);
+          if (options.contains("autostart")) {
+            host.files().setAutostart(guest.uuid());
+          }
+          await(host, () -> host.daemon().orElseThrow().libvirt().startByHand(definition));
+          guest.firmwareKinds().forEach(guest::writeFirmware);
+          world.pass(AFTER_LINE);
+          world
+              .hosts()
+              .forEach(it -> it.daemon().ifPresent(daemon -> daemon.controllers().offerSoon()));
+          world.pass(AFTER_LINE);
+        });
     heard.removeIf(line -> !line.contains("error"));
   }
 
@@ -325,18 +321,17 @@ public final class Scenario implements World.Driver {
         host.daemon().stream()
             .flatMap(it -> it.controllers().scheduler().status().stream())
             .filter(it -> it.record().uuid().equals(guest.uuid()))
-            .forEach(
-                it -> {
-                  String reason = it.decision().message(_ -> "TIME");
-                  heard.add(
-                      "%s lists %s of %s as %s%s"
-                          .formatted(
-                              host,
-                              it.record().guest().name(),
-                              it.record().isForgotten() ? "no host" : it.record().run().host(),
-                              it.decision().state().displayName(),
-                              reason.isEmpty() ? "" : ": " + reason));
-                });
+            .forEach(it -> {
+              String reason = it.decision().message(_ -> "TIME");
+              heard.add(
+                  "%s lists %s of %s as %s%s"
+                      .formatted(
+                          host,
+                          it.record().guest().name(),
+                          it.record().isForgotten() ? "no host" : it.record().run().host(),
+                          it.decision().state().displayName(),
+                          reason.isEmpty() ? "" : ": " + reason));
+            });
       }
     }
   }
@@ -367,9 +362,8 @@ public final class Scenario implements World.Driver {
                 .filter(it -> it.kind() != Request.Kind.CANCEL)
                 .findFirst()
                 .orElseThrow())
-        .map(
-            it ->
-                it.isFinal() ? it.failure().isPresent() ? "1" : "0" : "none yet: " + it.progress())
+        .map(it ->
+            it.isFinal() ? it.failure().isPresent() ? "1" : "0" : "none yet: " + it.progress())
         .orElse("no reply");
   }
 

@@ -62,14 +62,13 @@ class ScenariosTest {
   @TestFactory
   Stream<DynamicTest> theHostsLogWhatEachFileExpects() throws IOException {
     return played().entrySet().stream()
-        .map(
-            it ->
-                DynamicTest.dynamicTest(
-                    DIRECTORY.relativize(it.getKey()).toString(),
-                    () -> {
-                      assertThat(it.getValue().violation()).as("%s", it.getKey()).isEmpty();
-                      assertThat(it.getKey()).hasContent(it.getValue().text());
-                    }));
+        .map(it ->
+            DynamicTest.dynamicTest(
+                DIRECTORY.relativize(it.getKey()).toString(),
+                () -> {
+                  assertThat(it.getValue().violation()).as("%s", it.getKey()).isEmpty();
+                  assertThat(it.getKey()).hasContent(it.getValue().text());
+                }));
   }
 
   @Test

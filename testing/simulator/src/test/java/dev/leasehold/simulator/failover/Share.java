@@ -206,11 +206,10 @@ final class Share {
   void change(String what, UnaryOperator<Policy> change) {
     changedAt.put(what, world.scheduler().now());
     var _ =
-        run(
-            store -> {
-              store.change(what, change);
-              return true;
-            });
+        run(store -> {
+          store.change(what, change);
+          return true;
+        });
   }
 
   /** Returns the names of all files. */

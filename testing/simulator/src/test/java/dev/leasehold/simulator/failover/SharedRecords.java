@@ -103,12 +103,11 @@ final class SharedRecords implements GuestRecords {
 
     @Override
     public SortedMap<String, String> stamps(String prefix) throws IOException {
-      return call(
-          () -> {
-            SortedMap<String, String> stamps = new TreeMap<>();
-            files(prefix).forEach((name, content) -> stamps.put(name, content.stamp()));
-            return stamps;
-          });
+      return call(() -> {
+        SortedMap<String, String> stamps = new TreeMap<>();
+        files(prefix).forEach((name, content) -> stamps.put(name, content.stamp()));
+        return stamps;
+      });
     }
 
     @Override
@@ -135,11 +134,10 @@ final class SharedRecords implements GuestRecords {
       Optional<World.LateWrite> late =
           Share.guestOf(name).flatMap(guest -> world.driver().lateWrite(host, world.guest(guest)));
       boolean _ =
-          call(
-              () -> {
-                late.ifPresentOrElse(it -> world.scheduler().after(it.delay(), landing), landing);
-                return true;
-              });
+          call(() -> {
+            late.ifPresentOrElse(it -> world.scheduler().after(it.delay(), landing), landing);
+            return true;
+          });
       if (late.filter(World.LateWrite::isGivenUp).isPresent()) {
         throw new IOException("the storage has not answered");
       }

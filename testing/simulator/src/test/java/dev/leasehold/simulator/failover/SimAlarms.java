@@ -102,11 +102,10 @@ final class SimAlarms {
     Report.Builder builder = new Report.Builder(host.toString());
     world
         .hosts()
-        .forEach(
-            it ->
-                builder.addHost(
-                    new Report.Host(
-                        it.hostId(), BigInteger.ONE, it.toString(), "", it.hasWatchdog(), 0, 0)));
+        .forEach(it ->
+            builder.addHost(
+                new Report.Host(
+                    it.hostId(), BigInteger.ONE, it.toString(), "", it.hasWatchdog(), 0, 0)));
     registry.report(builder);
     overview.report(builder);
     Report raw = builder.build();

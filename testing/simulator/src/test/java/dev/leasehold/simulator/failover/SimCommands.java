@@ -54,11 +54,10 @@ final class SimCommands {
     var _ =
         world
             .records()
-            .run(
-                store -> {
-                  store.requests().submit(request);
-                  return true;
-                });
+            .run(store -> {
+              store.requests().submit(request);
+              return true;
+            });
   }
 
   /** Marks a host as drained, and asks it to move its guests. */
@@ -101,10 +100,9 @@ final class SimCommands {
   /** Whether a person has ever named a host as the target of a move off another one. */
   boolean hasNamed(FailoverHost target, FailoverHost source) {
     return made.stream()
-        .anyMatch(
-            it ->
-                it.target().equals(Optional.of(target.toString()))
-                    && it.addressee().machine().equals(source.machine()));
+        .anyMatch(it ->
+            it.target().equals(Optional.of(target.toString()))
+                && it.addressee().machine().equals(source.machine()));
   }
 
   /** Lists what requests have left in the store and on the hosts that are up. */

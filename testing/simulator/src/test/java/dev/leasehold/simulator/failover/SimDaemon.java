@@ -227,9 +227,8 @@ final class SimDaemon {
     }
 
     private void changeOpenLoss(Name lockspace, UnaryOperator<StoreLoss> change) {
-      losses.replaceAll(
-          it ->
-              !it.isOver() && it.lockspace().equals(lockspace.toString()) ? change.apply(it) : it);
+      losses.replaceAll(it ->
+          !it.isOver() && it.lockspace().equals(lockspace.toString()) ? change.apply(it) : it);
     }
   }
 

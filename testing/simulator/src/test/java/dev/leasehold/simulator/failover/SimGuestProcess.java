@@ -177,11 +177,10 @@ record SimGuestProcess(
     if (withFirmware && !isUnreadable && hasFirmware()) {
       files()
           .firmwareOf(guest().uuid())
-          .forEach(
-              (kind, file) -> {
-                firmware.put(kind, file.value());
-                written.put(kind, file.written());
-              });
+          .forEach((kind, file) -> {
+            firmware.put(kind, file.value());
+            written.put(kind, file.written());
+          });
     }
     SimArchive archive =
         new SimArchive(

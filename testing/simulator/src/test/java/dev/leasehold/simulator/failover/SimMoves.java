@@ -74,10 +74,9 @@ final class SimMoves implements GuestMoves {
   private Optional<SimDaemon> connected(String name) {
     return world.hosts().stream()
         .filter(it -> it.toString().equals(name))
-        .filter(
-            it ->
-                Stream.of(it, host)
-                    .noneMatch(end -> end.traits().contains(FailoverHost.Trait.NO_NETWORK)))
+        .filter(it ->
+            Stream.of(it, host)
+                .noneMatch(end -> end.traits().contains(FailoverHost.Trait.NO_NETWORK)))
         .flatMap(it -> it.daemon().stream())
         .filter(it -> it.libvirt().canCallLibvirt())
         .findFirst();

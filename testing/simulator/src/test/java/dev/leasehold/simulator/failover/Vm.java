@@ -258,23 +258,21 @@ final class Vm {
   void writeFirmware(FirmwareKind kind) {
     running()
         .filter(_ -> firmwareKinds.contains(kind))
-        .ifPresent(
-            qemu -> {
-              newest.put(kind, ++writes);
-              writtenAt = world.scheduler().now();
-              qemu.host().files().writeFirmware(uuid, kind, writes);
-              qemu.host().log(name + " writes " + kind + " " + writes);
-            });
+        .ifPresent(qemu -> {
+          newest.put(kind, ++writes);
+          writtenAt = world.scheduler().now();
+          qemu.host().files().writeFirmware(uuid, kind, writes);
+          qemu.host().log(name + " writes " + kind + " " + writes);
+        });
   }
 
   /** Returns the state that a host has, for people. */
   String firmwareOn(FailoverHost host) {
     return firmwareKinds.stream()
-        .map(
-            kind ->
-                kind.displayName()
-                    + " "
-                    + (valueOn(host, kind) == 0 ? "empty" : "#" + valueOn(host, kind)))
+        .map(kind ->
+            kind.displayName()
+                + " "
+                + (valueOn(host, kind) == 0 ? "empty" : "#" + valueOn(host, kind)))
         .collect(Collectors.joining(" and "));
   }
 
@@ -404,12 +402,9 @@ final class Vm {
         isByPerson
             && (found.equals(host) || found.equals(world.records().homeOf(before)))
             && createdAt.entrySet().stream()
-                .anyMatch(
-                    it ->
-                        it.getKey().isOf(next)
-                            && world
-                                .records()
-                                .hasChangedSince(before.run().machine(), it.getValue()));
+                .anyMatch(it ->
+                    it.getKey().isOf(next)
+                        && world.records().hasChangedSince(before.run().machine(), it.getValue()));
     if (!found.equals(expected) && !isEither) {
       world
           .scheduler()
@@ -458,10 +453,9 @@ final class Vm {
       if (wasWritten) {
         scheduler.fail("was-written", qemu + " is restarted");
       }
-      last.filter(
-              old ->
-                  !old.host().equals(qemu.host())
-                      && takenFrom.filter(it -> old.isOf(it) && !it.run().isArrival()).isPresent())
+      last.filter(old ->
+              !old.host().equals(qemu.host())
+                  && takenFrom.filter(it -> old.isOf(it) && !it.run().isArrival()).isPresent())
           .ifPresent(old -> old.defined().ifPresent(it -> leftovers.put(old.host(), it)));
       world.count("restart " + last.map(old -> old.kindOfRestartOn(qemu.host())).orElse("of none"));
       restartedAt.removeIf(at -> scheduler.now() - at >= 3600 * World.SECOND);
@@ -600,9 +594,8 @@ final class Vm {
                 : isAtRest() && stored().filter(GuestRecord::isDeleted).isPresent());
     return world.hosts().stream()
         .filter(host -> hasSettled && !host.isPermanentlyDead())
-        .filter(
-            host ->
-                host.files().defined(uuid).filter(it -> it.equals(leftovers.get(host))).isPresent())
+        .filter(host ->
+            host.files().defined(uuid).filter(it -> it.equals(leftovers.get(host))).isPresent())
         .findFirst();
   }
 
@@ -624,11 +617,10 @@ final class Vm {
     return world.hosts().stream()
         .flatMap(it -> it.daemon().stream())
         .flatMap(it -> it.controllers().scheduler().status().stream())
-        .anyMatch(
-            it ->
-                it.record().uuid().equals(uuid)
-                    && it.decision().isDown()
-                    && doubts.contains(it.decision().reason()));
+        .anyMatch(it ->
+            it.record().uuid().equals(uuid)
+                && it.decision().isDown()
+                && doubts.contains(it.decision().reason()));
   }
 
   /**
@@ -773,10 +765,9 @@ final class Vm {
    */
   boolean isLeftStopped() {
     return stored()
-        .filter(
-            it ->
-                it.run().end() == End.ON_PURPOSE
-                    || (it.run().end().isMaintenance() && !it.wantsFailover()))
+        .filter(it ->
+            it.run().end() == End.ON_PURPOSE
+                || (it.run().end().isMaintenance() && !it.wantsFailover()))
         .isPresent();
   }
 

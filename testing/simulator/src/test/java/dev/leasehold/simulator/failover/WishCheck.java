@@ -78,10 +78,8 @@ final class WishCheck {
           isOfGuest
               || (wish.equals(Optional.of(Kind.STOP))
                   && world.commands().made().stream()
-                      .anyMatch(
-                          it ->
-                              it.id().equals(request.subject())
-                                  && it.subject().equals(guest.uuid())));
+                      .anyMatch(it ->
+                          it.id().equals(request.subject()) && it.subject().equals(guest.uuid())));
       default -> false;
     };
   }
@@ -129,11 +127,9 @@ final class WishCheck {
   private boolean isAlarm(Predicate<GuestScheduler.Status> isAlarming) {
     List<SimDaemon> daemons = world.hosts().stream().flatMap(it -> it.daemon().stream()).toList();
     return daemons.stream()
-        .allMatch(
-            daemon ->
-                daemon.controllers().scheduler().status().stream()
-                    .anyMatch(
-                        it -> it.record().uuid().equals(guest.uuid()) && isAlarming.test(it)));
+        .allMatch(daemon ->
+            daemon.controllers().scheduler().status().stream()
+                .anyMatch(it -> it.record().uuid().equals(guest.uuid()) && isAlarming.test(it)));
   }
 
   @Override

@@ -37,11 +37,10 @@ public record MemoryRecords(String directory, SortedMap<String, byte[]> files, A
   @Override
   public boolean rename(String from, String to) throws IOException {
     List<byte[]> found = new ArrayList<>();
-    access.call(
-        () -> {
-          Optional.ofNullable(files.remove(from)).ifPresent(found::add);
-          found.forEach(content -> files.put(to, content));
-        });
+    access.call(() -> {
+      Optional.ofNullable(files.remove(from)).ifPresent(found::add);
+      found.forEach(content -> files.put(to, content));
+    });
     return !found.isEmpty();
   }
 

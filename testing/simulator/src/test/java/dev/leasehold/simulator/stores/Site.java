@@ -166,11 +166,10 @@ public final class Site implements AutoCloseable {
         () ->
             to.daemon()
                 .flatMap(daemon -> daemon.cluster().receive(store, message))
-                .ifPresent(
-                    answer -> {
-                      count("answer");
-                      transmit(to, from, store, answer);
-                    }));
+                .ifPresent(answer -> {
+                  count("answer");
+                  transmit(to, from, store, answer);
+                }));
   }
 
   // ---- the course of a run ----
@@ -321,12 +320,11 @@ public final class Site implements AutoCloseable {
               .formatted(guestDisk, before.guest().name(), before.store(), guest.name(), store));
     }
     guest.onEnd(() -> log(host.number(), "has ended its guest on " + guestDisk));
-    guest.whenStopped(
-        () -> {
-          if (!hasHadFault(store.lane(host.number()))) {
-            scheduler.fail("stopped", guest.name() + " is stopped, and " + store + " is well");
-          }
-        });
+    guest.whenStopped(() -> {
+      if (!hasHadFault(store.lane(host.number()))) {
+        scheduler.fail("stopped", guest.name() + " is stopped, and " + store + " is well");
+      }
+    });
   }
 
   private static String kindOf(Volume store) {

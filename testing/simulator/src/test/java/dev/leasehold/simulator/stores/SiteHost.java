@@ -211,19 +211,18 @@ final class SiteHost {
 
   /** Cuts the power. The host boots again after a while, which may be a long one. */
   void reset(String cause) {
-    daemon.ifPresent(
-        running -> {
-          site.log(number, "is reset: " + cause);
-          site.count("reset: " + cause);
-          daemon = Optional.empty();
-          running.system().context().group().kill();
-          running.watchdog().retire();
-          running.system().processes().endAll();
-          for (Volume volume : Volume.values()) {
-            site.disk().orphan(volume.lane(number), Site.SECOND);
-          }
-          scheduler.after(dice.between(10, 200) * Site.SECOND, this::boot);
-        });
+    daemon.ifPresent(running -> {
+      site.log(number, "is reset: " + cause);
+      site.count("reset: " + cause);
+      daemon = Optional.empty();
+      running.system().context().group().kill();
+      running.watchdog().retire();
+      running.system().processes().endAll();
+      for (Volume volume : Volume.values()) {
+        site.disk().orphan(volume.lane(number), Site.SECOND);
+      }
+      scheduler.after(dice.between(10, 200) * Site.SECOND, this::boot);
+    });
   }
 
   private void keepClientLockspaceJoined(Daemon running) {

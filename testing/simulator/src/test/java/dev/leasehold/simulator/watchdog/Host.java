@@ -124,10 +124,9 @@ final class Host implements AutoCloseable {
     }
     stores.stream()
         .filter(it -> it.isTakenOver() && it.hasWriter())
-        .forEach(
-            it ->
-                scheduler.fail(
-                    "late", "a guest writes, and its lease in " + it.spec.name() + " is free"));
+        .forEach(it ->
+            scheduler.fail(
+                "late", "a guest writes, and its lease in " + it.spec.name() + " is free"));
     wdmd.tick();
     scheduler.after(SECOND / 4, this::check);
   }

@@ -90,13 +90,12 @@ final class SimGuard {
       this.connected = host.guard;
       this.found =
           reach()
-              .map(
-                  it ->
-                      new GuardState(
-                          it.feeder.orders(),
-                          it.feeder.state(),
-                          it.stopper.holders(),
-                          OptionalInt.empty()))
+              .map(it ->
+                  new GuardState(
+                      it.feeder.orders(),
+                      it.feeder.state(),
+                      it.stopper.holders(),
+                      OptionalInt.empty()))
               .orElse(GuardState.NONE);
     }
 
@@ -140,11 +139,10 @@ final class SimGuard {
     public void setHolders(List<GuardedHolder> all) {
       step.run();
       holders = Optional.of(new ArrayList<>(all));
-      connected.ifPresent(
-          guard -> {
-            guard.stopper.set(all);
-            guard.hasDaemon = true;
-          });
+      connected.ifPresent(guard -> {
+        guard.stopper.set(all);
+        guard.hasDaemon = true;
+      });
     }
 
     @Override

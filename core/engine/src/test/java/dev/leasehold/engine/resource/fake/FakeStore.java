@@ -101,14 +101,13 @@ final class FakeStore implements BlockStore {
         block.inFlight = true;
         Transfer[] self = new Transfer[1];
         self[0] =
-            storage.hang(
-                () -> {
-                  if (hang.lands()) {
-                    effect.run();
-                  }
-                  block.inFlight = false;
-                  lateWrites.remove(self[0]);
-                });
+            storage.hang(() -> {
+              if (hang.lands()) {
+                effect.run();
+              }
+              block.inFlight = false;
+              lateWrites.remove(self[0]);
+            });
         Transfer transfer = self[0];
         if (write) {
           lateWrites.add(transfer);

@@ -164,17 +164,16 @@ public final class FakeTime implements Tasks, Clock {
     Strand strand = new Strand(name);
     Thread.ofVirtual()
         .name(name)
-        .start(
-            () -> {
-              strand.park();
-              try {
-                body.run();
-              } catch (Throwable t) {
-                failure.compareAndSet(null, t);
-                t.printStackTrace();
-              }
-              strand.finish();
-            });
+        .start(() -> {
+          strand.park();
+          try {
+            body.run();
+          } catch (Throwable t) {
+            failure.compareAndSet(null, t);
+            t.printStackTrace();
+          }
+          strand.finish();
+        });
     return strand;
   }
 
