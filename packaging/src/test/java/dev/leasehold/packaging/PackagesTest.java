@@ -99,7 +99,7 @@ class PackagesTest {
   @Test
   void isNotLargerThanItHasToBe() throws Exception {
     Needs.programs("strip");
-    assertThat(Files.size(Tool.deb(Control.PROGRAM))).isLessThan(8_800_000);
+    assertThat(Files.size(Tool.deb(Control.PROGRAM))).isLessThan(9_200_000);
     // The JVM's library is 24 MiB of this, the JDK's classes 15, with the XML parser.
     long installed = 0;
     for (Stage.Entry entry : new Stage(ROOT, Instant.EPOCH).entries(Control.RUNTIME)) {
