@@ -44,6 +44,15 @@
   </dependencies>
 
   <build>
+    <resources>
+      <resource>
+        <!-- This copies nothing, but creates the directory of the main classes. The compiler plugin warns if it is missing. -->
+        <directory>src</directory>
+        <excludes>
+          <exclude>**</exclude>
+        </excludes>
+      </resource>
+    </resources>
     <plugins>
       <plugin>
         <!-- This module has only tests. -->
