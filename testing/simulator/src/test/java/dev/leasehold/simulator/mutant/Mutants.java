@@ -273,15 +273,15 @@ final class Mutants {
                 "control.GuestController",
                 "case INTENDED -> GuestNote.Cause.ON_PURPOSE;",
                 "case INTENDED -> GuestNote.Cause.CRASHED;")
-            .from(26)
+            .from(42)
             .causing("was-stopped"),
         Mutant.of("guests: a guest waits for ever for the reboot of its host")
             .patch("ha", "rules.RestartRules", "&& !host.isOver(downtime.since(), rebootWait)", "")
-            .from(103)
+            .from(298)
             .within(500)
             .causing("stays-down"),
         Mutant.of("guests: a lease that the starter has acquired counts as used")
-            .from(33)
+            .from(38)
             .patch(
                 "ha",
                 "rules.LeaseEvidence",
