@@ -284,7 +284,8 @@ public final class SettingsCommand extends Subcommand implements Audited {
   private static String change(
       LeaseholdConfig config, LeaseStore store, Key key, String value, Terminal terminal)
       throws Failure, IOException {
-    boolean needsSeal = key == Key.RESTART_GUESTS || key == Key.NOTIFY_MAIL;
+    boolean needsSeal =
+        key == Key.RESTART_GUESTS || key == Key.NOTIFY_MAIL || key == Key.MIGRATION_STREAM;
     if (!ClusterKey.exists(ClusterKey.FILE) && (needsSeal || isSealed(store))) {
       ClusterKey _ = ClusterKey.read(ClusterKey.FILE); // This fails, and says how to get the key.
     }

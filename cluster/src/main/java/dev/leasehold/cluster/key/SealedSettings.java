@@ -93,11 +93,13 @@ public record SealedSettings(Records records, Optional<ClusterKey> key) {
   }
 
   /**
-   * Accepts all settings but a value that switches HA on, and a change of the mail address. Only
-   * root may set those, and a host without the key cannot tell who has written the record.
+   * Accepts all settings but a value that switches HA on, and a change of the mail address or of
+   * the encryption of migrations. Only root may set those, and a host without the key cannot tell
+   * who has written the record.
    */
   private static Accepted withoutKey(ClusterSettings found, ClusterSettings copy) {
-    ClusterSettings taken = found.withValueOf(Key.NOTIFY_MAIL, copy);
+    ClusterSettings taken =
+        found.withValueOf(Key.NOTIFY_MAIL, copy).withValueOf(Key.MIGRATION_STREAM, copy);
     if (found.switchesHaOn()) {
       taken = taken.withValueOf(Key.RESTART_GUESTS, copy);
     }

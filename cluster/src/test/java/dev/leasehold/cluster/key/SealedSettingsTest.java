@@ -128,6 +128,14 @@ class SealedSettingsTest {
   }
 
   @Test
+  void aRecordFromBeforeTheKeyDoesNotEndTheEncryptionOfMigrations() throws IOException {
+    host = new SealedSettings(share, Optional.empty());
+    new ClusterSettings(Map.of(Key.MIGRATION_STREAM, "plain")).write(share);
+
+    assertRefused(ClusterSettings.NONE, "migration_stream");
+  }
+
+  @Test
   void aHostWithoutAKeyTakesNeitherHaNorASerialNumber() throws IOException {
     host = new SealedSettings(share, Optional.empty());
     ON.write(share);

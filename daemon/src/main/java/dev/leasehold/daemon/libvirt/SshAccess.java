@@ -152,12 +152,14 @@ final class SshAccess {
 
   /**
    * Returns the public key with which this host logs in. Each cluster key gets a new one, because
-   * whoever has stolen the cluster key from this host has its ssh key, too.
+   * whoever has stolen the cluster key from this host has its ssh key, too. The host keys are
+   * forgotten then, because the thief may have sealed his own.
    */
   private String loginKey(String clusterKeyId) throws IOException {
     if (!Files.exists(files.key())
         || linesOf(files.publicKey()).stream()
             .noneMatch(line -> line.endsWith(" " + clusterKeyId))) {
+      Files.deleteIfExists(files.knownHosts());
       // A host in FIPS mode has no Ed25519.
       if (!createKey("ed25519", clusterKeyId) && !createKey("ecdsa", clusterKeyId)) {
         throw new IOException("ssh-keygen is missing, or cannot write " + files.key());

@@ -129,6 +129,7 @@ class SshAccessTest {
     update(ClusterKey.generate(), NOW, kvm2);
 
     assertThat(authorized).content().doesNotContain(before, "LOGIN2");
+    assertThat(files.knownHosts()).content().doesNotContain("kvm2");
     assertThat(events.last().getFirst().message()).endsWith("removed for kvm2");
   }
 
