@@ -335,7 +335,10 @@ public final class KeyCommand extends Subcommand implements Audited {
     return !next.ids().contains(id);
   }
 
-  /** Ends the logins for which a former key has vouched, because no daemon may run to do that. */
+  /**
+   * Deletes the ssh logins for migrations that the former cluster key has vouched for. The daemon
+   * would do that too, but it may be stopped.
+   */
   private static void endLogins(Terminal terminal) {
     try {
       SshFiles.HERE.endLogins();

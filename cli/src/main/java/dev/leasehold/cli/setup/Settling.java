@@ -123,7 +123,10 @@ record Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
     return guests.isEmpty() && canMigrate ? plan.exitCode(code) : ExitCode.NO.number();
   }
 
-  /** A playbook may be restarting libvirt on the other hosts, so a failure is tried again. */
+  /**
+   * Tries the connections for migrations. After a failure it tries them once more, because a
+   * playbook may be restarting libvirt on the other hosts.
+   */
   private List<Problem> connectionFaults(LeaseholdConfig config) {
     List<Problem> faults = FailoverInquiry.tryConnections(leases, config, terminal);
     if (faults.isEmpty() || !config.maintenance().usesOurSsh()) {

@@ -23,7 +23,7 @@ public record SshFiles(Path home) {
     return home.resolve(".ssh/authorized_keys");
   }
 
-  /** Returns the directory of the client's files, which only root may enter. */
+  /** Returns the directory with the private key and the known hosts, which only root may enter. */
   public Path client() {
     return home.resolve(".ssh/client");
   }

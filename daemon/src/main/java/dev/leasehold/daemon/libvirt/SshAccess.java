@@ -51,7 +51,10 @@ final class SshAccess {
   private List<String> sealedWith = List.of();
   private Optional<Boolean> takesUtc = Optional.empty();
 
-  /** The logins as the last event has left them, by host. A command may have ended them since. */
+  /**
+   * The lines of {@code authorized_keys} that this daemon has last recorded, by host. The file
+   * cannot tell them, because {@code leasehold key} may have deleted it since.
+   */
   private Optional<Map<String, String>> recorded = Optional.empty();
 
   /** Creates the access of a host. */

@@ -157,7 +157,8 @@ public final class LibvirtMoves implements GuestMoves {
     HostConnections attempts = new HostConnections(settings(), hostName);
     Optional<Problem> back = triesWayBack ? attempts.ownFault() : Optional.empty();
     for (HostConnections.Attempt tried : attempts.attempt(hosts)) {
-      // The fault of the way back is the same for all hosts, so only the first one has it.
+      // A failed login to this host affects all hosts alike, so it is listed only with the first
+      // one.
       List<RequestOutcome> faults =
           Stream.concat(tried.fault().stream(), back.stream())
               .map(it -> Code.CONNECTION_FAILS.of(it.cause(), it.remedy()))
