@@ -42,7 +42,7 @@ import java.util.stream.Collectors;
 public record MovePlanner(
     Ports ports, Request request, Work work, Neighbours neighbours, Consumer<Guest> onExamine) {
 
-  /** How long a guest waits until the other hosts have checked it. */
+  /** How long a guest waits for an obstacle that may vanish. */
   private static final Duration PENDING = Duration.ofSeconds(15);
 
   /**
@@ -84,13 +84,26 @@ public record MovePlanner(
           steps.stream()
               .anyMatch(
                   it -> it instanceof MovePlan.Stay stay && (stay.isPending() || isAnyOverdue));
-      if (!isPending || work.isOver(since, PENDING)) {
+      if (!isPending || work.isOver(since, patience(steps))) {
         tellOfNetworkMates(guests, facts);
         return steps;
       }
       work.proceed("waiting for the other hosts to check the guests");
       ports.tasks().sleep(Work.POLL);
     }
+  }
+
+  /**
+   * A guest that no host takes yet waits for two more renewals. A host that has stalled must first
+   * renew, and this host sees that only with its own next renewal.
+   */
+  private Duration patience(List<MovePlan.Step> steps) {
+    boolean waitsForHost =
+        steps.stream()
+            .anyMatch(it ->
+                it instanceof MovePlan.Stay stay
+                    && stay.obstacle().code() == MoveCause.Code.NO_TARGET);
+    return waitsForHost ? PENDING.plus(ports.cluster().renewalInterval().multipliedBy(2)) : PENDING;
   }
 
   private void tellOfNetworkMates(List<GuestProcess> moving, FailoverFacts facts) {

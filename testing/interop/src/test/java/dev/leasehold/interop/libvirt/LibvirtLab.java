@@ -68,7 +68,10 @@ final class LibvirtLab implements AutoCloseable {
   /** How a command ended. */
   record Result(int code, String output) {
     Result succeeded() {
-      assertThat(code).as(output).isZero();
+      // A summary shows only the first line of a failure, and a command says last what went wrong.
+      List<String> lines = output.lines().toList();
+      String end = String.join(" | ", lines.subList(Math.max(0, lines.size() - 3), lines.size()));
+      assertThat(code).as("%s%nThe whole output:%n%s", end, output).isZero();
       return this;
     }
 
