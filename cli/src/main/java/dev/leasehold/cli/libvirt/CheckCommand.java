@@ -52,7 +52,8 @@ import picocli.CommandLine.Option;
         id in it, the watchdog, and whether libvirt asks for leases and a daemon
         answers. It prints each problem, also those of the daemon, with what to do
         about it. Run it as root on every host. In a cluster, it also tries the
-        connections that a migration needs, to each other host and back.
+        connections that a migration needs, to each other host and back. With a
+        fence agent, it asks that agent for the power state of each other host.
 
         The command changes nothing. It only creates and removes one small file in the
         lease directory.
@@ -105,6 +106,7 @@ public final class CheckCommand extends Subcommand {
             ? FailoverInquiry.check(leases, files.config(), terminal)
             : FailoverInquiry.missingHere(leases, files.config()));
     findings.addAll(outages(leases, files.config(), host));
+    findings.addAll(fencing(leases, files.config()));
     List<CheckLine> lines =
         CheckLine.of(
             DaemonProblems.forCheck(leases, DaemonInquiry.ask(leases)), findings, accepted);
@@ -120,6 +122,25 @@ public final class CheckCommand extends Subcommand {
 
   private static Optional<Report> reportOfDaemon(LeaseDirectory leases) {
     return DaemonInquiry.ask(leases).reportIfAnswered().flatMap(DaemonReport::report);
+  }
+
+  /** A store that hangs is not read, and only the daemon knows which hosts are alive. */
+  private static List<CheckResult> fencing(LeaseDirectory leases, LeaseholdConfig config) {
+    if (config.fenceCommand().isEmpty()) {
+      return List.of();
+    }
+    DaemonInquiry daemon = DaemonInquiry.ask(leases);
+    Optional<DaemonSpace> here = daemon.here().filter(it -> !it.isRenewalOverdue());
+    Optional<DaemonReport> report = daemon.reportIfAnswered();
+    if (here.isEmpty() || report.isEmpty()) {
+      return List.of();
+    }
+    return FenceCheck.of(
+        leases.store(),
+        config,
+        host ->
+            host.hostId() != here.get().hostId()
+                && FailoverInquiry.isAlive(host, report.get(), config));
   }
 
   private static boolean survivesOutages(LeaseDirectory leases) {
