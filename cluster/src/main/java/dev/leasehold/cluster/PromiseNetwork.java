@@ -2,6 +2,7 @@
 package dev.leasehold.cluster;
 
 import dev.leasehold.engine.outage.PromiseMessage;
+import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
 
@@ -23,4 +24,12 @@ public interface PromiseNetwork {
    *     to the store may have falsified them
    */
   void send(UUID store, List<String> addresses, PromiseMessage question);
+
+  /**
+   * Returns whether a ping is answered at one of a witness's addresses. Blocks for at most the
+   * timeout.
+   */
+  default boolean ping(List<String> addresses, Duration timeout) {
+    return false;
+  }
 }

@@ -153,6 +153,19 @@ final class StoreOutagePort implements OutagePort {
   }
 
   @Override
+  public boolean fences() {
+    return services.config().fenceCommand().isPresent();
+  }
+
+  @Override
+  public boolean ping(long hostId, Duration timeout) {
+    return contacts
+        .map(known -> known.byHostId().get(hostId))
+        .filter(to -> services.network().ping(to.addresses(), timeout))
+        .isPresent();
+  }
+
+  @Override
   public Optional<WitnessNotes> loadNotes() {
     try {
       Optional<Fields> fields = memory.read(name, NOTES).filter(this::isFromThisMachine);

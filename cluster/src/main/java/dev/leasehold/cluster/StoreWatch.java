@@ -149,6 +149,9 @@ public final class StoreWatch {
     if (liveness == Liveness.ALIVE) {
       lastHeartbeat.put(member, clock.wallTime().minus(heartbeat.age()));
     }
+    if (liveness.isLive() && manager.outages().isSilent(LOCKSPACE, member)) {
+      liveness = Liveness.LATE; // It should have renewed when it lost the network.
+    }
     return switch (liveness) {
       case ALIVE, UNKNOWN, FENCED, REPLACED -> liveness;
       // In the format of sanlock 3, a fenced host's record is a released record with the name of
@@ -177,6 +180,9 @@ public final class StoreWatch {
               .readLockspace(store.lockspacePath(), 0, host.hostId(), Optional.of(LOCKSPACE));
       if (record.generation() != host.generation()) {
         return unconfirmed;
+      }
+      if (record.isFenced()) {
+        return Liveness.FENCED;
       }
       if (record.timestamp() == 0) {
         return Liveness.LEFT;

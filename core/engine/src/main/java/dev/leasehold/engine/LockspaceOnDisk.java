@@ -14,6 +14,7 @@ import java.util.Optional;
  * @param ioTimeout seconds, as recorded in the record of the host that was asked for
  * @param generation of that host
  * @param timestamp of that host, in seconds of its own clock; 0 if it has left or was never there
+ * @param isFenced whether that host is confirmed as fenced, so that its leases are free
  * @param neverExpires see {@link LockspaceFormat}
  * @param identity the identity by which hosts recognise the lockspace, if it has one
  */
@@ -23,5 +24,6 @@ public record LockspaceOnDisk(
     int ioTimeout,
     long generation,
     long timestamp,
+    boolean isFenced,
     boolean neverExpires,
     Optional<LockspaceIdentity> identity) {}

@@ -42,9 +42,6 @@ public record FencedHost(
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
   private static final int MAX_REVIVALS = 5;
 
-  /** The time within which a write that a host sent before it lost power has landed or is lost. */
-  private static final Duration IN_PROGRESS = Duration.ofSeconds(5);
-
   /** The progress of {@link #run}. */
   public enum Step {
     /**
@@ -89,10 +86,12 @@ public record FencedHost(
    * Like {@link #run}, for a host whose power is known to be off. Before it frees the records, it
    * waits only for writes that the host has already sent, not for a renewal. It still watches for
    * late writes afterwards.
+   *
+   * @param inFlight the time within which such writes have landed or are lost
    */
-  public void runForPoweredOffHost(List<LeaderRecord> shown, Consumer<Step> progress)
-      throws LeaseException {
-    run(shown, Duration.ofDays(1), Optional.of(IN_PROGRESS), progress);
+  public void runForPoweredOffHost(
+      List<LeaderRecord> shown, Duration inFlight, Consumer<Step> progress) throws LeaseException {
+    run(shown, Duration.ofDays(1), Optional.of(inFlight), progress);
   }
 
   private void run(

@@ -67,6 +67,9 @@ public final class HostAlarms {
   private final Map<Name, SteadyRenewals> renewals = new HashMap<>();
   private final Map<Slot, Unresponsive> unresponsive = new LinkedHashMap<>();
 
+  /** The last live record of each host id in the lease store, since a fencing erases its name. */
+  private final Map<Slot, HostView> lastLive = new HashMap<>();
+
   /** The generation of each host id that was recorded as dead or fenced. */
   private final SequencedMap<Slot, Long> gone = new LinkedHashMap<>();
 
@@ -161,6 +164,9 @@ public final class HostAlarms {
       gone.remove(slot);
       unresponsive.remove(slot);
     }
+    if (hasJustRenewed(host) && slot.isInStore() && !isFenced(host)) {
+      lastLive.put(slot, host);
+    }
     if (hasJustRenewed(host)) {
       // A virtual machine takes another host id after a power cut.
       unresponsive
@@ -210,7 +216,7 @@ public final class HostAlarms {
     // The fencing mark has replaced the host's name in its record.
     String name =
         fencer.isPresent()
-            ? before.map(Problem::subject).orElse("")
+            ? before.map(Problem::subject).or(() -> formerName(lockspace, host)).orElse("")
             : HostNames.displayName(host.ownerName());
     Map<String, Object> facts = Facts.host(host.hostId(), host.generation(), name);
     fencer.ifPresent(by -> facts.put("by", by));
@@ -218,9 +224,9 @@ public final class HostAlarms {
     String id = "host id " + host.hostId();
     String who = name.isEmpty() ? id : "host %s (%s)".formatted(name, id);
     if (fencer.isPresent()) {
+      // The record does not say whether a person or fence_command has confirmed that.
       String message =
-          "an administrator on %s has confirmed %s as fenced, so its disks are free"
-              .formatted(fencer.get(), who);
+          "%s was confirmed as fenced on %s, so its disks are free".formatted(who, fencer.get());
       events.add(EventName.HOST_FENCED, lockspace, facts, message + deaths.note(""));
     } else if (successor.filter(it -> it.ownerName().equals(host.ownerName())).isEmpty()) {
       // The host of that name may be another machine, such as the original of a clone.
@@ -233,6 +239,12 @@ public final class HostAlarms {
               .formatted(who, namesake);
       events.add(EventName.HOST_DEAD, lockspace, facts, message + deaths.note(""));
     }
+  }
+
+  private Optional<String> formerName(Name lockspace, HostView fenced) {
+    return Optional.ofNullable(lastLive.get(new Slot(lockspace, fenced.hostId())))
+        .filter(it -> it.generation() == fenced.generation())
+        .map(it -> HostNames.displayName(it.ownerName()));
   }
 
   private static Problem problemOf(ProblemKind kind, Name lockspace, HostView host) {

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * Fences unresponsive hosts whose disks are wanted, if {@code fence_command} is configured. This
- * package decides when to run the command, and on which host; {@link
- * dev.leasehold.lease.FencedHost} frees the leases.
+ * Runs {@code fence_command} on a real host. This package decides nothing: {@link
+ * dev.leasehold.cluster.fence.Fencer} says when the command runs, and for which host.
  */
 @NullMarked
 package dev.leasehold.daemon.fence;

@@ -58,11 +58,12 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
       }
       case RenewalQuestion question -> {
         body.putShort(RENEWAL_QUESTION).putShort((short) 0);
-        put(body, 0, 0, question.witness(), Duration.ZERO, question.nonce());
+        put(body, question.asker(), 0, question.witness(), Duration.ZERO, question.nonce());
       }
       case RenewalAnswer answer -> {
         body.putShort(RENEWAL_ANSWER).putShort((short) (answer.hasDoubts() ? 1 : 0));
-        put(body, answer.witness(), 0, Duration.ZERO, answer.nonce());
+        // Version 0.6.0 ignores the field of the witness here, and takes any detail for a doubt.
+        put(body, answer.witness(), answer.isPrepared() ? 1 : 0, Duration.ZERO, answer.nonce());
         body.putLong(answer.timestamp()).put(answer.signature().bytes());
       }
     }
@@ -105,7 +106,7 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
     long generation = in.getLong();
     long nonce = in.getLong();
     if (kind == RENEWAL_QUESTION) {
-      return Optional.of(new PromiseDatagram(store, new RenewalQuestion(witness, nonce)));
+      return Optional.of(new PromiseDatagram(store, new RenewalQuestion(hostId, witness, nonce)));
     }
     if (hostId == 0 || length.isNegative() || length.toSeconds() > OutageTerms.MAX_SECONDS) {
       return Optional.empty();
@@ -114,7 +115,8 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
     long timestamp = in.getLong();
     Name signature = Name.of(MemorySegment.ofArray(datagram), in.position());
     if (kind == RENEWAL_ANSWER) {
-      RenewalAnswer answer = new RenewalAnswer(member, signature, nonce, timestamp, detail != 0);
+      RenewalAnswer answer =
+          new RenewalAnswer(member, signature, nonce, timestamp, detail != 0, witness == 1);
       return Optional.of(new PromiseDatagram(store, answer));
     }
     if (kind == QUESTION) {

@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.witness;
 
 import dev.leasehold.cluster.HostFacts;
+import dev.leasehold.linux.Threads;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Inet6Address;
@@ -11,12 +12,14 @@ import java.net.NetworkInterface;
 import java.net.SocketException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -65,6 +68,33 @@ public final class WitnessAddresses {
               : new InetSocketAddress(InetAddress.ofLiteral(parts.group(1)), port));
     } catch (IllegalArgumentException e) {
       return Optional.empty();
+    }
+  }
+
+  /**
+   * Returns whether another host answers a ping at one of its addresses. Blocks for about the
+   * timeout at most. The JDK sends an ICMP echo request if this process has CAP_NET_RAW. Otherwise
+   * it connects to TCP port 7, and takes a refusal for an answer.
+   *
+   * @param published the addresses with their ports, as that host has published them
+   */
+  public static boolean ping(List<String> published, Duration timeout) {
+    // Each call blocks in native code, and so gets a thread of the kernel.
+    List<CompletableFuture<Boolean>> pings =
+        published.stream()
+            .flatMap(text -> parse(text).stream())
+            .map(it -> Threads.supply("leasehold-ping", () -> answers(it.getAddress(), timeout)))
+            .toList();
+    return pings.stream().anyMatch(CompletableFuture::join);
+  }
+
+  private static boolean answers(InetAddress address, Duration timeout) {
+    try {
+      // Two hosts may have the same address on an inner bridge, where this host would answer.
+      return address.isReachable(Math.toIntExact(timeout.toMillis()))
+          && NetworkInterface.getByInetAddress(address) == null;
+    } catch (IOException e) {
+      return false; // This host has no route to that address.
     }
   }
 

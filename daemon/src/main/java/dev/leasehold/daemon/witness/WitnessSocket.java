@@ -17,6 +17,7 @@ import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
 import java.nio.channels.UnsupportedAddressTypeException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -205,6 +206,11 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
   public void send(UUID store, List<String> to, PromiseMessage question) {
     PromiseDatagram datagram = new PromiseDatagram(store, question);
     to.forEach(text -> WitnessAddresses.parse(text).ifPresent(it -> sendTo(it, datagram)));
+  }
+
+  @Override
+  public boolean ping(List<String> to, Duration timeout) {
+    return WitnessAddresses.ping(to, timeout);
   }
 
   private void sendTo(SocketAddress address, PromiseDatagram datagram) {

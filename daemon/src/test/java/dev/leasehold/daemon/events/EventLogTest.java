@@ -365,8 +365,8 @@ class EventLogTest {
         .last()
         .isEqualTo(
             "WARNING event=host_fenced lockspace=\"LS\" host_id=2 generation=7 host=\"kvm2\""
-                + " by=\"kvm1\" msg=\"an administrator on kvm1 has confirmed host kvm2 (host id 2)"
-                + " as fenced, so its disks are free\"");
+                + " by=\"kvm1\" msg=\"host kvm2 (host id 2) was confirmed"
+                + " as fenced on kvm1, so its disks are free\"");
     events.hostChanged(LS, host(HostState.FREE));
     // In the old format its record is free, in the new one it is declared dead.
     for (HostState state : List.of(HostState.FREE, HostState.FAIL, HostState.DEAD)) {
@@ -374,9 +374,8 @@ class EventLogTest {
     }
     assertThat(lines())
         .containsExactly(
-            "WARNING event=host_fenced lockspace=\"LS\" host_id=2 generation=7 by=\"kvm1\" msg=\"an"
-                + " administrator on kvm1 has confirmed host id 2 as fenced, so its disks are"
-                + " free\"");
+            "WARNING event=host_fenced lockspace=\"LS\" host_id=2 generation=7 by=\"kvm1\""
+                + " msg=\"host id 2 was confirmed as fenced on kvm1, so its disks are free\"");
   }
 
   @Test

@@ -35,9 +35,9 @@ class PromiseDatagramTest {
           STORE, new Answer(ASKER, 3, -5, AnswerKind.FAREWELL, Duration.ofMillis(1500)));
 
   private static final PromiseDatagram RENEWAL_QUESTION =
-      new PromiseDatagram(STORE, new RenewalQuestion(3, -5));
+      new PromiseDatagram(STORE, new RenewalQuestion(2000, 3, -5));
   private static final PromiseDatagram RENEWAL_ANSWER =
-      new PromiseDatagram(STORE, new RenewalAnswer(ASKER, Name.of("kvm1"), -5, 1234, true));
+      new PromiseDatagram(STORE, new RenewalAnswer(ASKER, Name.of("kvm1"), -5, 1234, false, true));
 
   private final MessageTags tags = ClusterKey.generate().messageTags();
 

@@ -53,8 +53,7 @@ class FencedTest {
       guest.code();
       // By what its record says, or by the time that has passed: what it finds first.
       String by = HostName.current();
-      daemon.awaitErr(
-          "fenced by " + by, "an administrator on " + by + " has confirmed host id 7 as fenced");
+      daemon.awaitErr("fenced by " + by, "was confirmed as fenced on " + by);
     }
   }
 

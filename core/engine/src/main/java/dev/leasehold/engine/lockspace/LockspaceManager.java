@@ -36,6 +36,7 @@ import dev.leasehold.ondisk.AreaImages;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HostEvent;
+import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LeaseFormat;
@@ -513,6 +514,8 @@ public final class LockspaceManager implements Lockspaces {
           record.ioTimeout(),
           record.ownerGeneration(),
           record.timestamp(),
+          record.hasFlag(LeaderRecord.DECLARED_DEAD)
+              || (record.isFree() && HostNames.fencer(record.resourceName()).isPresent()),
           record.hasFlag(LeaderRecord.NO_TIMEOUT),
           area.readRecord(
               area.geometry().identityOffset(), ioTimeout(), LockspaceIdentity::decode));

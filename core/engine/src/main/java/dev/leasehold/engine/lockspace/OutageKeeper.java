@@ -94,6 +94,7 @@ final class OutageKeeper {
   private final LeaseTerm term;
   private final Witness witness;
   private final StopSwitch stop;
+  private final FailureDetector detector;
   private final SplitWatch splits;
   private final Tasks.Signal notesDue;
   private final Tasks.Signal notesDone;
@@ -161,7 +162,13 @@ final class OutageKeeper {
     this.stop = new StopSwitch(services.clock(), services.tasks());
     this.notesDue = services.tasks().newSignal();
     this.notesDone = services.tasks().newSignal();
-    this.splits = new SplitWatch(lockspace, witness.renewals(), stop);
+    this.detector = new FailureDetector(services.clock(), services.tasks());
+    this.splits = new SplitWatch(lockspace, witness.renewals(), detector, stop);
+  }
+
+  /** The detection of silent hosts, whose heartbeats are the messages of {@link #splits}. */
+  FailureDetector detector() {
+    return detector;
   }
 
   /** The detection of split storage, which uses the same network and ends with this keeper. */

@@ -52,6 +52,11 @@ record OutageManager(Services services, LockspaceTable table) implements Outages
   }
 
   @Override
+  public boolean isSilent(Name lockspace, Member host) {
+    return keeper(lockspace).filter(keeper -> keeper.detector().isSilent(host)).isPresent();
+  }
+
+  @Override
   public List<PeerView> peers(Name lockspace) {
     return keeper(lockspace).map(keeper -> keeper.splits().peers()).orElse(List.of());
   }

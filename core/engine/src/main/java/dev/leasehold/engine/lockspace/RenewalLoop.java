@@ -16,7 +16,7 @@ import java.time.Duration;
  * Renews one host lease until told to stop (docs/spec/algorithms.md 2.3): two io timeouts (2N) and
  * half a second after a success, half a second after a failure. It continues while holders are
  * being killed, because a renewed record keeps other hosts away from their leases. For a fast
- * failover the pause is shorter than 2N.
+ * failover the pause is shorter than 2N, and so it is while the {@link FailureDetector} hurries.
  */
 record RenewalLoop(
     Lockspace lockspace,
@@ -46,20 +46,33 @@ record RenewalLoop(
 
   private boolean awaitDue() {
     long due = lease().hold().bootNanos() + lockspace.outages().renewalPause().toNanos();
-    long wait = Math.max(0, due - services.clock().bootNanos()) + PAUSE.toNanos();
-    return lockspace.stop().sleep(Duration.ofNanos(wait));
+    long begun = services.clock().bootNanos();
+    long wait = Math.max(0, due - begun) + PAUSE.toNanos();
+    long earliest = begun + Math.min(wait, FailureDetector.HURRIED_PAUSE.toNanos());
+    return lockspace.stop().sleepUnless(Duration.ofNanos(wait), detector()::isHurried)
+        && lockspace.stop().sleep(Duration.ofNanos(earliest - services.clock().bootNanos()));
+  }
+
+  private FailureDetector detector() {
+    return lockspace.outages().detector();
   }
 
   private void attempt() {
     lease().attempting();
+    detector().renewing();
     long now = services.clock().bootNanos();
+    boolean hasSucceeded = false;
     try {
       HostNotices notices = membership.notices();
-      take(delta.renew(notices.event(), notices.bitmap(now), this::observe, lockspace.term()));
+      RenewalResult result =
+          delta.renew(notices.event(), notices.bitmap(now), this::observe, lockspace.term());
+      take(result);
+      hasSucceeded = result instanceof RenewalResult.Renewed;
     } catch (RuntimeException e) {
       // A bug of ours must not end the renewals, so it counts as a failed attempt.
       failed(ErrorCode.EPERM.fault("internal error: " + e, e));
     }
+    detector().renewed(hasSucceeded, membership.table()::sighting);
   }
 
   private void take(RenewalResult result) {

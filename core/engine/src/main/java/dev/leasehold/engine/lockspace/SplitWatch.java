@@ -30,8 +30,8 @@ import java.util.stream.Stream;
 /**
  * Connects the {@link ConfirmedRenewals} of one lockspace to the {@link OutagePort} and the {@link
  * SplitNotes}. Its task asks the other hosts for their last renewals, and saves a detected split on
- * the local disk. The task never touches the shared storage, and also runs during a join.
- * Thread-safe.
+ * the local disk. The task never touches the shared storage, and also runs during a join. Its
+ * questions and their answers are also the heartbeats of the {@link FailureDetector}. Thread-safe.
  */
 final class SplitWatch {
   /** The pause between two rounds of questions. */
@@ -46,6 +46,7 @@ final class SplitWatch {
   private final Lockspace lockspace;
   private final Services services;
   private final ConfirmedRenewals renewals;
+  private final FailureDetector detector;
   private final Pause life;
 
   /** Raised when the saved records are loaded, and when the stale records have changed. */
@@ -63,10 +64,12 @@ final class SplitWatch {
   /**
    * @param life is cancelled when the membership has ended
    */
-  SplitWatch(Lockspace lockspace, ConfirmedRenewals renewals, Pause life) {
+  SplitWatch(
+      Lockspace lockspace, ConfirmedRenewals renewals, FailureDetector detector, Pause life) {
     this.lockspace = lockspace;
     this.services = lockspace.services();
     this.renewals = renewals;
+    this.detector = detector;
     this.life = life;
     this.changed = services.tasks().newSignal();
   }
@@ -163,12 +166,18 @@ final class SplitWatch {
     if (nonces.isEmpty()) {
       renewals.awaitFirstAnswers(); // A restarted daemon provides the port some seconds late.
     }
+    List<Long> asked = asked().toList();
+    detector.beginRound(port, asked);
+    if (detector.isHurried()) {
+      lockspace.stop().wake();
+    }
     long nonce = services.ports().random().nextLong();
     nonces.addLast(nonce);
     if (nonces.size() > OPEN_ROUNDS) {
       nonces.removeFirst();
     }
-    asked().forEach(hostId -> port.sendRenewalQuestion(new RenewalQuestion(hostId, nonce)));
+    long own = lockspace.spec().hostId();
+    asked.forEach(hostId -> port.sendRenewalQuestion(new RenewalQuestion(own, hostId, nonce)));
   }
 
   private Stream<Long> asked() {
@@ -214,6 +223,7 @@ final class SplitWatch {
 
   /** Confirms the last renewal of this host, unless its record is known to be overwritten. */
   Optional<RenewalAnswer> answer(RenewalQuestion question, boolean hasDoubts) {
+    detector.heard(question.asker());
     return lockspace
         .membership()
         .filter(_ -> question.witness() == lockspace.spec().hostId() && !life.isCancelled())
@@ -226,13 +236,19 @@ final class SplitWatch {
                 services.config().hostName(),
                 question.nonce(),
                 hold.timestamp(),
-                hasDoubts));
+                hasDoubts,
+                detector.isPreparedFor(question.asker())));
   }
 
   /** Takes an answer, unless it is old or replayed. */
   void onAnswer(RenewalAnswer answer) {
     if (nonces.contains(answer.nonce())) {
       renewals.onAnswer(answer);
+    }
+    if (Long.valueOf(answer.nonce()).equals(nonces.peekLast())) {
+      detector.answered(answer);
+    } else {
+      detector.heard(answer.witness().hostId());
     }
   }
 

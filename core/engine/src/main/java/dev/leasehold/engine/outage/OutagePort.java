@@ -2,6 +2,7 @@
 package dev.leasehold.engine.outage;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Optional;
 
 /**
@@ -20,6 +21,20 @@ public interface OutagePort {
 
   /** Sends a question for a renewal in the same way. A port that drops it detects no split. */
   default void sendRenewalQuestion(PromiseMessage.RenewalQuestion question) {}
+
+  /** Whether this host can fence others, and so looks for {@linkplain Outages#isSilent silence}. */
+  default boolean fences() {
+    return false;
+  }
+
+  /**
+   * Returns whether the kernel of a host answers a ping at one of its addresses, which it does even
+   * while its daemon is not running. Blocks for at most the timeout. Is called only if this host
+   * {@link #fences}.
+   */
+  default boolean ping(long hostId, Duration timeout) {
+    return false;
+  }
 
   /**
    * Reads the notes that this machine has saved last.

@@ -40,12 +40,13 @@ public sealed interface PromiseMessage {
 
   /**
    * Asks a host for its last renewal, to detect split storage (docs/internals/split-storage.md). It
-   * asks for no promise.
+   * asks for no promise. It is sent each second, and so is also a heartbeat.
    *
+   * @param asker the host id that asks; 0 in the questions of version 0.6.0
    * @param witness the host id that is asked
    * @param nonce a random number that the answer repeats, so that an older answer is not accepted
    */
-  record RenewalQuestion(long witness, long nonce) implements PromiseMessage {}
+  record RenewalQuestion(long asker, long witness, long nonce) implements PromiseMessage {}
 
   /**
    * Confirms that the storage has reported a renewal of the answering host as written.
@@ -56,9 +57,16 @@ public sealed interface PromiseMessage {
    * @param timestamp the timestamp of that renewal
    * @param hasDoubts whether it would not yet use the short time of some live host, as after its
    *     reboot. This is only shown, and decides nothing
+   * @param isPrepared whether it hears the asker, and would renew at once and promptly if it did
+   *     not any more. Only then may the asker find it {@linkplain Outages#isSilent silent}
    */
   record RenewalAnswer(
-      Member witness, Name signature, long nonce, long timestamp, boolean hasDoubts)
+      Member witness,
+      Name signature,
+      long nonce,
+      long timestamp,
+      boolean hasDoubts,
+      boolean isPrepared)
       implements PromiseMessage {}
 
   /** The kinds of answer to a {@link Question}. */

@@ -45,8 +45,21 @@ public final class StopSwitch implements Pause {
     return off || over.getAsBoolean();
   }
 
+  /** Has every {@link #sleepUnless} look at its condition again. */
+  public void wake() {
+    signal.raise();
+  }
+
   @Override
   public boolean sleep(Duration duration) {
+    return sleepUnless(duration, () -> false);
+  }
+
+  /**
+   * Like {@link #sleep}, but returns true early once a condition holds. Whoever makes that
+   * condition true must call {@link #wake}.
+   */
+  public boolean sleepUnless(Duration duration, BooleanSupplier condition) {
     long end = clock.bootNanos() + duration.toNanos();
     while (true) {
       long seen = signal.version();
@@ -54,7 +67,7 @@ public final class StopSwitch implements Pause {
         return false;
       }
       long left = end - clock.bootNanos();
-      if (left <= 0) {
+      if (left <= 0 || condition.getAsBoolean()) {
         return true;
       }
       signal.await(seen, Duration.ofNanos(left));

@@ -27,7 +27,7 @@ class AreaTest {
       assertThat(read(host, "/new", 1 << 20, 0, "NEW"))
           .isEqualTo(
               new LockspaceOnDisk(
-                  Name.of("NEW"), Geometry.SECTOR_512, 2, 0, 0, false, Optional.empty()));
+                  Name.of("NEW"), Geometry.SECTOR_512, 2, 0, 0, false, false, Optional.empty()));
       assertThat(read(host, "/new", 1 << 20, 2000, "").ioTimeout()).isEqualTo(2);
       host.lockspaces.addLockspace(
           new LockspaceSpec(Name.of("NEW"), 5, "/new", 1 << 20),

@@ -3,6 +3,7 @@ package dev.leasehold.simulator.failover;
 
 import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.lease.Member;
+import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.kernel.Dice;
 import java.io.IOException;
 import java.time.Duration;
@@ -49,7 +50,15 @@ final class FailoverHost {
     /** The host runs no controllers, and keeps no records. */
     LOCKS_ONLY,
     NO_KEY,
+
+    /** The host has a {@code fence_command}, and exchanges heartbeats with other such hosts. */
     FENCE_COMMAND,
+    BROKEN_AGENT,
+    DROPS_PINGS,
+    /** The host drops pings and questions, but gets the answers to its own questions. */
+    CLOSED_FIREWALL,
+    /** The host alone has lost the network and the storage, which looks like its death. */
+    CUT_OFF,
 
     /** The host's check has a doubt about each guest, whatever its libvirt then does. */
     DOUBTS,
@@ -202,6 +211,17 @@ final class FailoverHost {
         world.scheduler().after(dice.between(10, 300) * World.SECOND, this::boot);
       }
     });
+  }
+
+  /** Takes the host's only port of the switch up or down, which also leads to the storage. */
+  void setPort(boolean isUp) {
+    if (isUp) {
+      traits.remove(Trait.NO_NETWORK);
+      world.disk().bringUp(id);
+    } else {
+      traits.add(Trait.NO_NETWORK);
+      world.disk().takeDown(id, DiskFaults.Outage.HANGS);
+    }
   }
 
   void diePermanently() {

@@ -107,7 +107,7 @@ class FailoverSeedsTest {
     return counts;
   }
 
-  private static void print(Trace.Line line) {
+  static void print(Trace.Line line) {
     System.out.printf("%9.3f s  %2d  %s%n", line.nanos() / 1e9, line.lane(), line.text());
   }
 }

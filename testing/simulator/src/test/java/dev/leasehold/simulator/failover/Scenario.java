@@ -451,6 +451,7 @@ public final class Scenario implements World.Driver {
       case "power on" -> host.boot();
       case "shuts down" -> host.daemon().orElseThrow().shutDown();
       case "freezes" -> host.freeze(3600 * World.SECOND);
+      case "freezes for 50 s" -> host.freeze(50 * World.SECOND);
       case "loses the storage" -> world.disk().takeDown(host.id(), DiskFaults.Outage.FAILS);
       case "slows the storage down" -> world.faults().slowDown(2 * World.SECOND, 2 * World.SECOND);
       case "has the storage again" -> world.disk().bringUp(host.id());
@@ -458,6 +459,12 @@ public final class Scenario implements World.Driver {
       case "daemon stops for a minute" ->
           host.daemon().orElseThrow().restartControllers(60 * World.SECOND);
       case "loses the network" -> host.traits().add(FailoverHost.Trait.NO_NETWORK);
+      case "loses its port" -> host.setPort(false);
+      case "has its port again" -> host.setPort(true);
+      case "is cut off" -> {
+        host.traits().add(FailoverHost.Trait.CUT_OFF);
+        host.setPort(false);
+      }
       case "system disk becomes read-only" -> host.traits().add(FailoverHost.Trait.READ_ONLY_DISK);
       case "is marked as drained" ->
           world.records().change(host.machine(), it -> it.withDrained(true));

@@ -2,16 +2,8 @@
 package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.failover.ClusterOverview;
-import dev.leasehold.engine.Leases;
-import dev.leasehold.engine.holder.HolderId;
-import dev.leasehold.engine.holder.HolderLabel;
-import dev.leasehold.engine.holder.Lifetime;
-import dev.leasehold.engine.resource.AcquireOptions;
-import dev.leasehold.engine.resource.AcquireRequest;
-import dev.leasehold.engine.resource.AcquireResult;
-import dev.leasehold.engine.resource.LeaseRequest;
-import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.ha.control.DelayedAutostart;
 import dev.leasehold.ha.control.GuestScheduler;
 import dev.leasehold.ha.host.RememberedRefusals;
@@ -26,9 +18,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.PublishedAlarms;
 import dev.leasehold.ha.record.PublishedGuests;
-import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
-import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.simulator.disk.SimStorage;
 import dev.leasehold.simulator.host.SimProcess;
 import dev.leasehold.simulator.kernel.Dice;
@@ -141,6 +131,10 @@ final class SimControllers implements Ports.DaemonPort {
 
   DelayedAutostart autostart() {
     return autostart;
+  }
+
+  EventLog events() {
+    return alarms.events();
   }
 
   boolean hasEnded() {
@@ -274,23 +268,8 @@ final class SimControllers implements Ports.DaemonPort {
     world.driver().reaches(SimMoves.Step.CLAIM, host, guest);
     boolean isHeld = false;
     try {
-      Leases leases = daemon.manager().leases();
-      HolderId holder =
-          leases.register(process.id().pid(), Lifetime.PROCESS, HolderLabel.command("restart"));
-      LeaseRequest request =
-          LeaseRequest.of(world.store().lease("restart-" + guest.number()), HoldMode.EXCLUSIVE)
-              .creating(SimLibvirt.CREATION);
-      AcquireResult result =
-          leases.acquire(
-              holder,
-              new AcquireRequest(List.of(request), AcquireOptions.DEFAULT.withoutWaiting()));
-      if (result instanceof AcquireResult.Refused(Refusal refusal) && !refusal.code().isInUse()) {
-        throw new IOException(refusal.message());
-      }
-      isHeld = result instanceof AcquireResult.Granted;
-      return Optional.of(claim).filter(_ -> result instanceof AcquireResult.Granted);
-    } catch (LeaseException e) {
-      throw new IOException(e.getMessage(), e);
+      isHeld = daemon.acquire(process, "restart", "restart-" + guest.number());
+      return isHeld ? Optional.of(claim) : Optional.empty();
     } finally {
       if (!isHeld) {
         claim.close();
@@ -300,9 +279,8 @@ final class SimControllers implements Ports.DaemonPort {
 
   @Override
   public void wantFencing(Member member, long until) {
-    FailoverHost other = world.hosts().get((int) member.hostId() - 1);
-    if (host.traits().contains(FailoverHost.Trait.FENCE_COMMAND) && !hasEnded) {
-      daemon.runFenceCommand(other);
+    if (!hasEnded) {
+      daemon.fencing().ifPresent(it -> it.wanted(member, until));
     }
   }
 

@@ -14,7 +14,15 @@ import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.LossReason;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.engine.holder.Lifetime;
+import dev.leasehold.engine.resource.AcquireOptions;
+import dev.leasehold.engine.resource.AcquireRequest;
+import dev.leasehold.engine.resource.AcquireResult;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.ha.control.DelayedAutostart;
 import dev.leasehold.ha.ports.StoreLoss;
 import dev.leasehold.ha.record.GuestRecord.End;
@@ -23,6 +31,7 @@ import dev.leasehold.ha.worker.ProcessGate;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.FencedHost;
+import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Predecessor;
@@ -84,7 +93,7 @@ final class SimDaemon {
   private final LocalDisk untilBoot = new LocalDisk();
   private final LocalDisk jobs = new LocalDisk();
   private final List<StoreLoss> losses = new ArrayList<>();
-  private final Set<FailoverHost> fenced = new HashSet<>();
+  private final Optional<SimFencing> fencing;
   private SimControllers controllers;
 
   /** Each join names the previous membership, as {@code StoreMembership} does. */
@@ -127,6 +136,10 @@ final class SimDaemon {
     this.watch = new StoreWatch(manager, new HostClock(), world.store(), timing.ioTimeout());
     this.libvirt = new SimLibvirt(world, this);
     this.controllers = newControllers();
+    this.fencing =
+        host.traits().contains(FailoverHost.Trait.FENCE_COMMAND)
+            ? Optional.of(new SimFencing(world, this, storage, new Dice(dice.any())))
+            : Optional.empty();
   }
 
   /** The host's own clocks. */
@@ -157,6 +170,7 @@ final class SimDaemon {
 
   void start() {
     manager.addListener(new LossListener());
+    fencing.ifPresent(SimFencing::start);
     spawn(
         "join",
         () -> {
@@ -340,26 +354,56 @@ final class SimDaemon {
     }
   }
 
-  /** Switches another host off as a {@code fence_command} does, and confirms that. */
-  void runFenceCommand(FailoverHost other) {
-    if (fenced.add(other)) {
-      host.report("fence_command switches " + other + " off");
-      other.reset("fenced");
-      fence(other, true);
+  /** The fencer; empty unless the host has a {@code fence_command}. */
+  Optional<SimFencing> fencing() {
+    return fencing;
+  }
+
+  /** Starts a process that holds a lease until it ends; empty if that lease is held already. */
+  Optional<SimProcess> claim(String lease) throws IOException {
+    SimProcess process = processes.start("claim", SimProcess.SignalBehavior.COOPERATIVE);
+    boolean isHeld = false;
+    try {
+      isHeld = acquire(process, lease, lease);
+      return isHeld ? Optional.of(process) : Optional.empty();
+    } finally {
+      if (!isHeld) {
+        process.end();
+      }
+    }
+  }
+
+  /** Acquires a lease for the process of a command, and returns false if it is held already. */
+  boolean acquire(SimProcess process, String command, String lease) throws IOException {
+    try {
+      HolderId holder =
+          manager
+              .leases()
+              .register(process.id().pid(), Lifetime.PROCESS, HolderLabel.command(command));
+      LeaseRequest request =
+          LeaseRequest.of(world.store().lease(lease), HoldMode.EXCLUSIVE)
+              .creating(SimLibvirt.CREATION);
+      AcquireResult result =
+          manager
+              .leases()
+              .acquire(
+                  holder,
+                  new AcquireRequest(List.of(request), AcquireOptions.DEFAULT.withoutWaiting()));
+      if (result instanceof AcquireResult.Refused(Refusal refusal) && !refusal.code().isInUse()) {
+        throw new IOException(refusal.message());
+      }
+      return result instanceof AcquireResult.Granted;
+    } catch (LeaseException e) {
+      throw new IOException(e.getMessage(), e);
     }
   }
 
   /** The administrator runs {@code leasehold fenced} on this host, if the other one is off. */
   void fence(FailoverHost other) {
-    fence(other, false);
+    spawn("fenced", () -> confirmFenced(other));
   }
 
-  private void fence(FailoverHost other, boolean isKnownOff) {
-    spawn("fenced", () -> confirmFenced(other, isKnownOff));
-  }
-
-  private void confirmFenced(FailoverHost other, boolean isKnownOff)
-      throws IOException, LeaseException {
+  private void confirmFenced(FailoverHost other) throws IOException, LeaseException {
     Duration timeout = world.settings().timing().io();
     Name lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
     try (BlockStore file = storage.open(world.store().lockspacePath(), timeout)) {
@@ -367,14 +411,9 @@ final class SimDaemon {
       LeaderRecord shown = DeltaRecords.read(area, lockspace, other.hostId(), timeout);
       if (other.daemon().isEmpty() && !shown.isFree()) {
         host.log("confirms " + other + " as fenced in " + world.store().path());
-        FencedHost fencing =
-            new FencedHost(
-                area, lockspace, Optional.empty(), "admin", timeout, clock, new SimPause(tasks));
-        if (isKnownOff) {
-          fencing.runForPoweredOffHost(List.of(shown), step -> world.count("fenced: " + step));
-        } else {
-          fencing.run(List.of(shown), Duration.ZERO, step -> world.count("fenced: " + step));
-        }
+        new FencedHost(
+                area, lockspace, Optional.empty(), "admin", timeout, clock, new SimPause(tasks))
+            .run(List.of(shown), Duration.ZERO, step -> world.count("fenced: " + step));
       }
     } catch (StorageException e) {
       throw new IOException(e.getMessage(), e);

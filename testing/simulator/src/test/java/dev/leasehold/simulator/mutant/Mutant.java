@@ -105,6 +105,11 @@ record Mutant(String name, List<Patch> patches, Search search, String expected) 
     return in(new Search("", 0, search.from, 300, MutantEntry.WATCHDOG));
   }
 
+  /** It shows in the seeds of clusters with a fence agent. */
+  Mutant inFencingSeeds() {
+    return in(new Search("", 0, search.from, search.seeds, MutantEntry.FENCING));
+  }
+
   Mutant causing(String violation) {
     return new Mutant(name, patches, search, violation);
   }

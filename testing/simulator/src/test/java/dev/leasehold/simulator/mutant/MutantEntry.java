@@ -5,6 +5,7 @@ import dev.leasehold.simulator.cluster.ClusterRun;
 import dev.leasehold.simulator.cluster.Fault;
 import dev.leasehold.simulator.cluster.Scenes;
 import dev.leasehold.simulator.cluster.WorstCase;
+import dev.leasehold.simulator.failover.FencingRun;
 import dev.leasehold.simulator.failover.Scenario;
 import dev.leasehold.simulator.kernel.Violation;
 import dev.leasehold.simulator.watchdog.WatchdogScript;
@@ -17,13 +18,14 @@ import java.util.function.UnaryOperator;
 /**
  * Runs one seed inside a mutant's class loader. Takes {@code seed,hosts,seconds,ioTimeout,FAULTS}
  * with the faults separated by a bar, or {@code seed,worst case,WAY,ioTimeout,fire,driftPpm}, or
- * {@code seed,scene,NAME}, or {@code seed,scenario,FILE}, or {@code seed,watchdog}; gives the
- * violation in words, or nothing.
+ * {@code seed,scene,NAME}, or {@code seed,scenario,FILE}, {@code seed,watchdog} or {@code
+ * seed,fencing}; gives the violation in words, or nothing.
  */
 public final class MutantEntry implements UnaryOperator<String> {
 
   static final String WORST_CASE = "worst case";
   static final String WATCHDOG = "watchdog";
+  static final String FENCING = "fencing";
   static final String SCENE = "scene";
   static final String SCENARIO = "scenario";
 
@@ -32,6 +34,9 @@ public final class MutantEntry implements UnaryOperator<String> {
     String[] parts = order.split(",", -1);
     if (parts[1].equals(WATCHDOG)) {
       return WatchdogScript.playSeed(Long.parseLong(parts[0]), false).violation().orElse("");
+    }
+    if (parts[1].equals(FENCING)) {
+      return FencingRun.violationIn(Long.parseLong(parts[0])).orElse("");
     }
     if (parts[1].equals(SCENE)) {
       return Scenes.violation(parts[2], Long.parseLong(parts[0]));

@@ -822,6 +822,64 @@ final class Mutants {
                 "Duration.ofSeconds(terms.shortTime()).toNanos()")
             .inScene(Scenes.WITNESS_RESTARTED_IN_ISOLATION)
             .causing("liveness"),
+        Mutant.of("fence: a host that has lost the network does not hurry")
+            .patch(
+                "engine",
+                "lockspace.RenewalLoop",
+                "detector()::isHurried",
+                "() -> lockspace.spec().hostId() == 1 && detector().isHurried()")
+            .inFencingSeeds()
+            .causing("early-fence"),
+        Mutant.of("fence: a ping is no sign of life")
+            .patch(
+                "engine",
+                "lockspace.FailureDetector",
+                "if (isAnswered) { peer.acquit(); } else {",
+                "{")
+            .inFencingSeeds()
+            .causing("early-fence"),
+        Mutant.of("fence: a host that has never answered a ping is suspected")
+            .patch(
+                "engine",
+                "lockspace.FailureDetector",
+                "peer.answersPings ? State.SUSPECTED : State.UNPREPARED",
+                "State.SUSPECTED")
+            .inScenario("fencing/a-host-that-drops-pings-is-not-fenced-at-once.txt")
+            .causing("early-fence"),
+        Mutant.of("fence: a question is no sign of life")
+            .patch("engine", "lockspace.SplitWatch", "detector.heard(question.asker());", "")
+            .inFencingSeeds()
+            .from(3)
+            .causing("early-fence"),
+        Mutant.of("fence: a renewal is no sign of life")
+            .patch("engine", "lockspace.FailureDetector", "|| hasRenewed(peer, record.get())", "")
+            .inFencingSeeds()
+            .causing("early-fence"),
+        Mutant.of("fence: a host whose storage hangs counts as prepared")
+            .patch(
+                "engine",
+                "lockspace.FailureDetector",
+                "answer.isPrepared() ? State.PREPARED : State.UNPREPARED",
+                "State.PREPARED")
+            .inFencingSeeds()
+            .from(5)
+            .causing("early-fence"),
+        Mutant.of("fence: slow renewals count as prompt")
+            .patch(
+                "engine",
+                "lockspace.FailureDetector",
+                "!hasSucceeded || isOver(begun, PROMPT)",
+                "!hasSucceeded")
+            .inScenario("fencing/the-ports-of-a-switch-come-back-one-by-one.txt")
+            .causing("early-fence"),
+        Mutant.of("fence: a silent host waits like any other")
+            .patch(
+                "cluster",
+                "fence.Fencer",
+                "isSilent() && attempts.mayTryAtOnce(seen.timestamp())",
+                "false")
+            .inFencingSeeds()
+            .causing("slow-failover"),
         Mutant.of("outage: the watchdog is not told of a promise")
             .patch(
                 "engine",

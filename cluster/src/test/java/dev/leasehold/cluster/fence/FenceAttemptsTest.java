@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.fence;
+package dev.leasehold.cluster.fence;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.fence.FenceAttempts.Result;
 import org.junit.jupiter.api.Test;
 
 class FenceAttemptsTest {
@@ -14,7 +15,7 @@ class FenceAttemptsTest {
     now += FenceAttempts.PAUSE.toNanos();
     boolean isAllowed = attempts.begin(lastRenewal, now);
     if (isAllowed) {
-      attempts.end(1, now);
+      attempts.end(Result.FAILED, now);
     }
     return isAllowed;
   }
@@ -30,17 +31,29 @@ class FenceAttemptsTest {
   @Test
   void aHostThatWasGivenUpIsFencedInItsNextStall() {
     assertThat(attempts.begin(100, now)).isTrue();
-    attempts.end(FenceAttempts.MAX_FAILURES, now);
+    attempts.end(Result.REFUSED, now);
 
     assertThat(fail(100)).isFalse();
     assertThat(fail(200)).isTrue();
   }
 
   @Test
+  void aFailureAtOnceIsNotRepeatedAndLeavesAllLaterAttempts() {
+    assertThat(attempts.begin(100, now)).isTrue();
+    attempts.end(Result.FAILED_AT_ONCE, now);
+
+    assertThat(attempts.mayTryAtOnce(100)).isFalse();
+    assertThat(attempts.mayTryAtOnce(200)).isTrue();
+    for (int i = 0; i < FenceAttempts.MAX_FAILURES; i++) {
+      assertThat(fail(100)).isTrue();
+    }
+  }
+
+  @Test
   void attemptsNeitherOverlapNorFollowAtOnce() {
     assertThat(attempts.begin(100, now)).isTrue();
     assertThat(attempts.begin(200, now)).isFalse();
-    attempts.end(0, now);
+    attempts.end(Result.NOT_COUNTED, now);
     assertThat(attempts.begin(200, FenceAttempts.PAUSE.toNanos() - 1)).isFalse();
     assertThat(attempts.begin(200, FenceAttempts.PAUSE.toNanos())).isTrue();
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.fence;
+package dev.leasehold.cluster.fence;
 
 import dev.leasehold.ondisk.LeaderRecord;
 import java.util.HashMap;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.fence;
+package dev.leasehold.cluster.fence;
 
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.engine.HostState;
@@ -34,9 +34,6 @@ final class FenceVeto {
     if (HostNames.isRun(signed.toString())) {
       return Optional.of(
           "its host id belongs to a leasehold run, and the host itself may be healthy");
-    }
-    if (HostNames.fencer(signed).isPresent()) {
-      return Optional.of("it is already confirmed as fenced");
     }
     if (unresponsive.respite().isSplit()) {
       return Optional.of(

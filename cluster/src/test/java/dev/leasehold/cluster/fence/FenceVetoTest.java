@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.fence;
+package dev.leasehold.cluster.fence;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -105,12 +105,6 @@ class FenceVetoTest {
             Respite.NONE);
     assertThat(FenceVeto.about(Name.of("kvm7"), old, List.of(), "kvm1", 0))
         .contains("this host has never seen its heartbeat");
-  }
-
-  /** What it was called before is not known any more. */
-  @Test
-  void notOneThatSomebodyFencesAlready() {
-    assertThat(doubt(HostNames.fencedBy("kvm3").toString())).isPresent();
   }
 
   /** A command that was stopped from the keyboard says nothing of its host. */
