@@ -96,7 +96,7 @@ jobs:
       - *checkout
       - *java
       - run: .ci/run install
-      - run: apt-get install -qq -y --no-install-recommends openssh-client make flex bison bc mtools perl
+      - run: apt-get install -qq -y --no-install-recommends openssh-client make flex bison bc mtools perl python3-pyghmi
       - run: testing/lab/stock.sh
       - name: Pack the logs, without the disk images
         if: failure()

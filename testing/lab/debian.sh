@@ -28,6 +28,9 @@ ssh='openssh-server tcpdump'
 cockpit='cockpit sudo'
 # The suite "trixie-month" is "trixie-cockpit" for month.sh, with an ssh server.
 month='openssh-server netcat-openbsd python3'
+# The suite "trixie-fencing" is "trixie-month" for fencing.sh, with a fence agent. Its hosts can install Pacemaker.
+agent='fence-agents-ipmilan ipmitool'
+pacemaker='pacemaker pacemaker-cli-utils corosync resource-agents libxml2-utils'
 # The suite "trixie-storage" is Debian 13 with the servers and clients of storage.sh, which starts the services that it needs.
 storage='ceph-mon ceph-osd ceph-mds ceph-mgr ceph-fuse ceph-common qemu-block-extra libvirt-daemon-driver-storage-rbd
   libvirt-daemon-driver-storage-iscsi libvirt-daemon-driver-storage-logical glusterfs-server glusterfs-client tgt open-iscsi
@@ -35,7 +38,8 @@ storage='ceph-mon ceph-osd ceph-mds ceph-mgr ceph-fuse ceph-common qemu-block-ex
 storage_services='glusterd tgt iscsid iscsid.socket open-iscsi multipathd o2cb ocfs2 ceph.target ceph-crash'
 # The suite "trixie-stock" is Debian 13 for the whole machines of stock.sh, with a kernel, AppArmor, sshd and NFS.
 stock='linux-image-amd64 initramfs-tools lz4 udev kmod e2fsprogs apparmor ifupdown openssh-server libpam-systemd systemd-container
-  nfs-common nfs-kernel-server swtpm swtpm-tools ovmf ipxe-qemu virt-install qemu-system-modules-spice netcat-openbsd attr lvm2 strace'
+  nfs-common nfs-kernel-server swtpm swtpm-tools ovmf ipxe-qemu virt-install qemu-system-modules-spice netcat-openbsd attr lvm2 strace
+  fence-agents-ipmilan ipmitool'
 stock_services='nfs-server nfs-blkmap fsidd apt-daily.timer apt-daily-upgrade.timer e2scrub_reap e2scrub_all.timer fstrim.timer'
 # The suite "trixie-selinux" is "trixie-stock" for selinux.sh, with SELinux's tools and no policy.
 selinux="policycoreutils semodule-utils auditd rpm sanlock libvirt-sanlock $mail"
@@ -52,7 +56,7 @@ first() { # its process 1. pgrep would read all processes of this machine, for e
 is_up() { [ "/proc/$(cat "$LAB/$1/pid")/fd/1" -ef "$LAB/$1/console" ]; }
 
 tree() {
-  local suite=$1 tree=$TREES/$1.2 mirror # the number changes with what is in a tree
+  local suite=$1 tree=$TREES/$1.3 mirror # the number changes with what is in a tree
   mkdir -p "$TREES"; exec 9>"$tree.lock"; flock 9 # somebody else may make it now
   [ ! -e "$tree/made" ] || { echo "$tree"; return; }
   case $suite in
@@ -61,6 +65,7 @@ tree() {
   trixie-ssh) extended_tree "$tree" "$ssh" ''; return ;;
   trixie-cockpit) extended_tree "$tree" "$cockpit" ''; return ;;
   trixie-month) extended_tree "$tree" "$month" '' '' trixie-cockpit; return ;;
+  trixie-fencing) extended_tree "$tree" "$agent nftables" '' "$pacemaker" trixie-month; return ;;
   trixie-storage) extended_tree "$tree" "$storage" "$storage_services"; return ;;
   trixie-stock) extended_tree "$tree" "$stock" "$stock_services" 'sanlock lvm2-lockd'; return ;;
   trixie-selinux) extended_tree "$tree" "$selinux" 'sanlock wdmd' '' trixie-stock; return ;;

@@ -60,6 +60,7 @@ check_needs() {
     command -v $program >/dev/null || refuse 69 "$program is missing: apt-get install debootstrap debian-archive-keyring qemu-system-x86 \
 qemu-utils openssh-client e2fsprogs gcc libc6-dev make flex bison bc xz-utils cpio mtools iproute2 procps git perl"
   done
+  /usr/bin/python3 -c 'import pyghmi' 2>/dev/null || refuse 69 'the simulated BMC is missing: apt-get install python3-pyghmi'
   [ -z "${PACKAGES-}" ] || compgen -G "$PACKAGES/leasehold_*.deb" >/dev/null ||
     refuse 66 "$PACKAGES has no packages. Build them with build/packages, or leave PACKAGES unset"
 }

@@ -11,7 +11,7 @@
 debian=$here/debian.sh
 share=$LAB/share
 records=$share/records
-io_timeout=3 fire_timeout=10
+io_timeout=3 fire_timeout=10 suite=trixie-month
 hosts=(kvm1 kvm2 kvm3)
 
 note() { printf '%(%T)T %4d s  %s\n' -1 $SECONDS "$*" | tee -a "$records/typed"; }
@@ -68,7 +68,7 @@ prepare_lab() {
   as --32 --defsym pause=4 "$here/stock/guest.s" -o "$share/lab/guest.o" &&
     ld -m elf_i386 -Ttext 0x7c00 -e 0x7c00 --oformat binary "$share/lab/guest.o" -o "$share/lab/guest.raw" &&
     truncate -s 8M "$share/lab/guest.raw" &&
-    "$debian" tree trixie-month >/dev/null &&
+    "$debian" tree $suite >/dev/null &&
     touch "$LAB/switch" && unshare --net="$LAB/switch" ip link add lan up type bridge || exit 2
 }
 
@@ -92,7 +92,7 @@ plug() {
 
 # Installs a host with the packages. Leasehold is not set up yet.
 install_host() {
-  "$debian" boot $1 trixie-month || exit 2
+  "$debian" boot $1 $suite || exit 2
   plug $1
   on $1 "/mnt/share/lab/prepare-host ${1#kvm} $fire_timeout $io_timeout"
 }

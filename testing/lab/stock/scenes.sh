@@ -16,12 +16,13 @@ gate=(
   upgrade
   frozen-daemon+rollback
   stale-copy
+  power-fencing@nfs3
   late-write@plain
   hardware-watchdog
 )
 comparable=(storage-cable short-cable switch-off switch-reboot late-write nas-cable nas-reboot) # These can be played with plain libvirt, too.
 # These leave other settings or guests behind.
-last_of_chain=(nas-last local-guest rollback uefi fast-failover switch-reboot isolated-host linux-guest)
+last_of_chain=(nas-last local-guest rollback uefi fast-failover switch-reboot isolated-host linux-guest power-fencing)
 # These cannot be chained, and begin with a site of this stage.
 declare -A own_site=([upgrade]=plain [hanging-disks]=plain [other-storage]=plain [hardware-watchdog]=protected [lvmlockd]=installed [compare-and-write]=installed)
 # The incidents that some host must tell of in each fault, as patterns of LEASEHOLD_ABOUT with commas between them.
@@ -52,10 +53,11 @@ declare -A incidents=(
   [removed-files]='image_removed.*'
   [uefi]='host kvm2'
   [fast-failover]='host kvm1'
+  [power-fencing]='host kvm2'
 )
 # In these scenes one host loses its power or its storage, so the whole cluster may send only four messages.
 briefly_told=(power-cut slow-failover storage-cable short-cable late-write hanging-disks isolated-host local-guest frozen-daemon hardware-watchdog
-  upgrade uefi fast-failover)
+  upgrade uefi fast-failover power-fencing)
 
 power_hosts_on() {
   local host
@@ -787,6 +789,57 @@ scene_fast_failover() { # With fast failover, kvm1 loses both cables, and its wa
   cable kvm1 lan on
   await_protection
   undisturbed kvm2 db2
+}
+
+# Gives both hosts a simulated BMC on the network "lan", and the manual's fence_command.
+set_fencing_up() {
+  local host address command
+  command=$(grep -o 'fence_command = ".*"$' "$here/../../docs/guide/fencing.md")
+  for host in kvm1 kvm2; do
+    address=10.1.0.10${number[$host]}
+    ip address add $address/24 dev lan
+    ("$here/bmc.py" $address "! '$here/stock.sh' --call is_off $host" "'$here/stock.sh' --call cut_power $host" >>bmc 2>&1 &)
+    on_both "echo $address $host-ipmi >>/etc/hosts"
+    on $host 'cat >>/etc/leasehold/private/leasehold.conf.private' <<<"${command/--lanplus/--lanplus --cipher=3}"
+  done
+  set_bmc_password wrong
+  on_both 'systemctl restart leasehold'
+}
+
+set_bmc_password() { on_both "printf '%s\n' '#!/bin/sh' 'echo $1' | install -m 700 /dev/stdin /etc/leasehold/private/ipmi-password && sync -f /etc"; } # PASSWORD
+
+# The hosts keep their way to the NAS and to the BMCs.
+separate_hosts() { # on|off
+  local port
+  for port in kvm{1,2}-{lan,san}; do bridge link set dev $port isolated "$1"; done
+}
+
+scene_power_fencing() { # With fence_ipmilan, neither a frozen daemon nor a lost network gets kvm2 fenced. The loss of both cables does, at once.
+  local from
+  set_fencing_up
+  await_output kvm1 'leasehold check' 'cannot read the power state of host kvm2'
+  set_bmc_password secret
+  await_output kvm1 'leasehold check' 'the fence agent says that host kvm2 is on'
+  await_protection
+  await_end_of_doubts
+  sleep 65 # A host is fenced at once only after a minute of prompt renewals.
+  on kvm2 'systemctl kill -s STOP --kill-whom=main leasehold && sleep 10 && systemctl kill -s CONT --kill-whom=main leasehold'
+  sleep 65
+  separate_hosts on
+  sleep 12
+  separate_hosts off
+  sleep 65
+  ! grep off bmc || fail 'a harmless fault has got a host fenced'
+  no_warning_so_far
+  cable kvm2 san off
+  cable kvm2 lan off
+  from=$SECONDS
+  within 30 'the fencing of kvm2' is_off kvm2
+  note "kvm2 was off after $((SECONDS - from)) s"
+  await_restart db2 $from
+  cable kvm2 san on
+  cable kvm2 lan on
+  undisturbed kvm1 web1 vault
 }
 
 scene_lvmlockd() { # lvmlockd uses Leasehold on kvm1 and sanlock's daemon on kvm2. The daemon of kvm1 is killed, and then kvm1 dies.
