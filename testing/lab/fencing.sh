@@ -31,6 +31,7 @@ judge() { :; } # "broken" calls the judge of the month's messages.
 start_bmcs() {
   local host address
   switch ip link set lo up
+  switch ip link set lan address 02:00:00:00:01:00 # A bridge would take the address of whichever host is plugged in.
   for host in "${hosts[@]}"; do
     address=10.8.0.10${host#kvm}
     switch ip address add $address/24 dev lan

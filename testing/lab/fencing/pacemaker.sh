@@ -46,6 +46,7 @@ are_all_online() { quietly_on kvm1 'crm_mon -1' | grep -q 'Online: \[ kvm1 kvm2 
 time_pacemaker() { # ROUNDS
   local host
   on kvm1 'new-guest theirs; virsh dumpxml theirs >/srv/shared/images/theirs.xml; virsh undefine theirs'
+  sleep 35 # The host that has fenced last watches for late writes, and its daemon cannot be stopped meanwhile.
   at_once install_pacemaker "${hosts[@]}"
   await 120 are_all_online
   for host in "${hosts[@]}"; do

@@ -795,6 +795,7 @@ scene_fast_failover() { # With fast failover, kvm1 loses both cables, and its wa
 set_fencing_up() {
   local host address command
   command=$(grep -o 'fence_command = ".*"$' "$here/../../docs/guide/fencing.md")
+  ip link set lan address 02:00:00:00:01:00 # A bridge would take the address of whichever cable is plugged in.
   for host in kvm1 kvm2; do
     address=10.1.0.10${number[$host]}
     ip address add $address/24 dev lan

@@ -154,7 +154,11 @@ final class StoreOutagePort implements OutagePort {
 
   @Override
   public boolean fences() {
-    return services.config().fenceCommand().isPresent();
+    // With a raised isolation_tolerance, the site has asked for patience with a host that is cut
+    // off.
+    OutageSettings settings = services.config().outages();
+    return services.config().fenceCommand().isPresent()
+        && (settings.isolation().isZero() || settings.failsOverFast());
   }
 
   @Override

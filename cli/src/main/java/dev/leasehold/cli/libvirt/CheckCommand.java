@@ -29,6 +29,7 @@ import dev.leasehold.libvirt.check.SwitchCheck;
 import dev.leasehold.libvirt.check.SymbolicLinkCheck;
 import dev.leasehold.report.OutageText;
 import dev.leasehold.report.Report;
+import dev.leasehold.report.hostdaemon.DaemonAnswer;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
@@ -129,7 +130,7 @@ public final class CheckCommand extends Subcommand {
     if (config.fenceCommand().isEmpty()) {
       return List.of();
     }
-    DaemonInquiry daemon = DaemonInquiry.ask(leases);
+    DaemonAnswer daemon = DaemonInquiry.ask(leases);
     Optional<DaemonSpace> here = daemon.here().filter(it -> !it.isRenewalOverdue());
     Optional<DaemonReport> report = daemon.reportIfAnswered();
     if (here.isEmpty() || report.isEmpty()) {

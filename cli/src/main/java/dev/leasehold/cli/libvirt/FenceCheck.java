@@ -57,8 +57,8 @@ final class FenceCheck {
     if (question.isEmpty()) {
       found.add(
           Topic.FAILOVER.ok(
-              "fence_command was not tried, because it is not a single agent of the package"
-                  + " fence-agents with --action=off"));
+              "fence_command was not tried: only a single agent of the package fence-agents, with"
+                  + " --action=off and without special characters, can safely be asked"));
     }
     List<CompletableFuture<List<CheckResult>>> hosts =
         members(store).stream()
@@ -140,7 +140,7 @@ final class FenceCheck {
 
   private static CheckResult cannotAsk(String host, String cause) {
     return Topic.FAILOVER.warning(
-        "the fence agent cannot read the power state of host %s (%s), so fencing it would fail"
+        "the fence agent cannot read the power state of host %s (%s), so fencing it may fail"
             .formatted(host, cause),
         ("check its address, user and password: run the agent by hand with LEASEHOLD_HOST=%s, and"
                 + " with --action=status instead of off")

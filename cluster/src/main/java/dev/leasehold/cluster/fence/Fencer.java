@@ -39,6 +39,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -71,10 +72,10 @@ public final class Fencer implements LeaseListener, AutoCloseable {
   private static final Duration IN_FLIGHT = Duration.ofSeconds(5);
 
   /**
-   * The same for a silent host. It has sent nothing that anybody has seen for five seconds before
-   * the fence, and the store has answered each renewal within a second.
+   * The same for a silent host. The store has then answered each renewal of the last minute within
+   * a second. Disks on other storage are only assumed to be about as quick.
    */
-  private static final Duration IN_FLIGHT_IF_SILENT = Duration.ofSeconds(2);
+  private static final Duration IN_FLIGHT_IF_SILENT = Duration.ofSeconds(3);
 
   private final LeaseManager manager;
   private final Storage storage;
@@ -394,21 +395,16 @@ public final class Fencer implements LeaseListener, AutoCloseable {
             "host %s is %s, and its disks are needed: fencing it with fence_command"
                 .formatted(
                     who, isAtOnce ? "silent on the network and on the storage" : "unresponsive"));
+        AtomicReference<String> objection = new AtomicReference<>("");
         BooleanSupplier isCancelled =
-            () ->
-                isClosed
-                    || lastFault >= begun
-                    || isSpared()
-                    || (isAtOnce && !isSilent())
-                    || !isUnchanged(area, record);
+            () -> {
+              objection(area, record, begun, isAtOnce).ifPresent(objection::set);
+              return !objection.get().isEmpty();
+            };
         switch (command.run(Math.min(left, MAX_SECONDS), isCancelled)) {
           case Outcome.PoweredOff _ -> freeLeases(area, seen, me);
           case Outcome.Cancelled _ ->
-              warn(
-                  "fence_command for host "
-                      + who
-                      + " was ended: its heartbeat is back, or this host cannot read the storage,"
-                      + " or this daemon is exiting");
+              warn("fence_command for host " + who + " was ended: " + objection.get());
           case Outcome.Failed(String output) -> {
             String message = "fence_command for host " + who + " failed";
             warn(message + ": " + output);
@@ -421,6 +417,26 @@ public final class Fencer implements LeaseListener, AutoCloseable {
         }
         return true;
       }
+    }
+
+    /** Says why a command that has run since a time must be ended. */
+    private Optional<String> objection(
+        LeaseArea area, LeaderRecord record, long begun, boolean isAtOnce) {
+      if (isClosed) {
+        return Optional.of("this daemon is exiting");
+      }
+      if (lastFault >= begun) {
+        return Optional.of("this host has failed to use the storage");
+      }
+      if (isAtOnce && !isSilent()) {
+        return Optional.of("that host has shown a sign of life, or the storage has become slow");
+      }
+      if (isSpared()) {
+        return Optional.of("that host may be keeping its guests through a fault of the storage");
+      }
+      return isUnchanged(area, record)
+          ? Optional.empty()
+          : Optional.of("its heartbeat is back, or this host cannot read the storage");
     }
 
     /** Whether the host has not renewed or left since it was seen, and nobody has fenced it. */

@@ -46,6 +46,9 @@ final class FailureDetector {
   /** A suspicion that is not confirmed this long after the host's last datagram is dropped. */
   private static final Duration SUSPICION = Duration.ofSeconds(10);
 
+  /** A verdict ends this long after the host's last datagram, which is after any fence command. */
+  private static final Duration VERDICT = Duration.ofMinutes(2);
+
   /**
    * How long a host stays hurried after the last answer. This outlasts any suspicion against it,
    * and lets it see at once when a third host has been fenced.
@@ -63,6 +66,9 @@ final class FailureDetector {
 
   /** How often it is tried whether a healthy host answers a ping. */
   private static final Duration PING_CHECK = Duration.ofSeconds(60);
+
+  /** The same after a ping was lost, which may have been chance. */
+  private static final Duration PING_RETRY = Duration.ofSeconds(5);
 
   private static final Duration PING_TIMEOUT = Duration.ofMillis(500);
 
@@ -216,11 +222,11 @@ final class FailureDetector {
         peer.unchangedReads = 0;
         peer.lostPings = 0;
       }
-      if (peer.state == State.SUSPECTED && isOver(peer.heardAt, SUSPICION)) {
+      if (isOver(peer.heardAt, peer.state == State.SILENT ? VERDICT : SUSPICION)) {
         peer.acquit();
       }
       boolean isCheckDue = peer.state == State.PREPARED && clock.bootNanos() - peer.pingDue >= 0;
-      if (!peer.isBeingPinged && (peer.state == State.SUSPECTED || isCheckDue)) {
+      if (!peer.isBeingPinged && (peer.isAccused() || isCheckDue)) {
         peer.isBeingPinged = true;
         due.add(peer);
       }
@@ -228,30 +234,34 @@ final class FailureDetector {
     return due;
   }
 
-  /** Pings a host once, and again for as long as it is suspected. */
+  /** Pings a host once, and again for as long as it is suspected or silent. */
   private void ping(OutagePort port, Peer peer) {
+    long begun;
     boolean isAnswered;
     do {
-      long end = clock.bootNanos() + PING_TIMEOUT.toNanos();
+      begun = clock.bootNanos();
       isAnswered = port.ping(peer.member.hostId(), PING_TIMEOUT);
-      long left = end - clock.bootNanos();
+      long left = begun + PING_TIMEOUT.toNanos() - clock.bootNanos();
       if (!isAnswered && left > 0) {
         tasks.sleep(Duration.ofNanos(left)); // A ping without a route fails at once.
       }
-    } while (pinged(peer, isAnswered));
+    } while (pinged(peer, begun, isAnswered));
   }
 
   /** Takes the result of a ping, and returns whether another ping is needed. */
-  private synchronized boolean pinged(Peer peer, boolean isAnswered) {
-    peer.answersPings = isAnswered;
-    // A ping that was lost by chance is repeated soon, because the host counts as unprepared now.
-    peer.pingDue = clock.bootNanos() + (isAnswered ? PING_CHECK : SILENCE).toNanos();
+  private synchronized boolean pinged(Peer peer, long begun, boolean isAnswered) {
     if (isAnswered) {
+      peer.answersPings = true;
       peer.acquit();
+    } else if (peer.heardAt - begun > 0) {
+      peer.answersPings = false; // Its datagrams arrive, so something drops only the pings.
     } else {
       peer.lostPings++;
     }
-    peer.isBeingPinged = peer.state == State.SUSPECTED && !isOver(peer.heardAt, SUSPICION);
+    peer.pingDue = clock.bootNanos() + (isAnswered ? PING_CHECK : PING_RETRY).toNanos();
+    // No round ends the accusation of a host that has left, or after this host has left.
+    peer.isBeingPinged =
+        peer.isAccused() && peers.containsValue(peer) && !isOver(peer.heardAt, VERDICT);
     return peer.isBeingPinged;
   }
 
@@ -283,7 +293,10 @@ final class FailureDetector {
   }
 
   private void judge(Peer peer, Optional<LeaderRecord> record, long readAt) {
-    if (record.isEmpty() || !isCalm() || hasRenewed(peer, record.get())) {
+    if (record.isEmpty()
+        || !isCalm()
+        || hasRenewed(peer, record.get())
+        || (peer.state == State.SUSPECTED && isAnotherMissing(peer))) {
       peer.acquit();
       return;
     }
@@ -294,8 +307,7 @@ final class FailureDetector {
     if (readAt - peer.heardAt >= SILENCE.toNanos()
         && !isOver(peer.heardAt, SUSPICION)
         && peer.unchangedReads >= MIN_UNCHANGED_READS
-        && peer.lostPings >= MIN_LOST_PINGS
-        && isOnlyOneMissing(peer)) {
+        && peer.lostPings >= MIN_LOST_PINGS) {
       peer.state = State.SILENT;
     }
   }
@@ -305,9 +317,12 @@ final class FailureDetector {
         || peer.record.filter(before -> before.timestamp() != record.timestamp()).isPresent();
   }
 
-  /** Several hosts that go missing together have more likely lost a switch than their power. */
-  private boolean isOnlyOneMissing(Peer peer) {
+  /**
+   * Several hosts that go missing together have more likely lost a switch than their power. That
+   * still holds for the last of them when the ports of the others are back.
+   */
+  private boolean isAnotherMissing(Peer peer) {
     return peers.values().stream()
-        .noneMatch(other -> !other.member.equals(peer.member) && hasJustStopped(other.heardAt));
+        .anyMatch(other -> !other.member.equals(peer.member) && hasJustStopped(other.heardAt));
   }
 }

@@ -22,7 +22,10 @@ public interface OutagePort {
   /** Sends a question for a renewal in the same way. A port that drops it detects no split. */
   default void sendRenewalQuestion(PromiseMessage.RenewalQuestion question) {}
 
-  /** Whether this host can fence others, and so looks for {@linkplain Outages#isSilent silence}. */
+  /**
+   * Whether this host would fence others at once, and so looks for {@linkplain Outages#isSilent
+   * silence}.
+   */
   default boolean fences() {
     return false;
   }

@@ -22,7 +22,7 @@ import java.util.Optional;
  * </ul>
  */
 public final class FencingRun implements World.Driver {
-  /** The detection takes 6 s at most, the agent 1 s, and the wait for late writes 2 s. */
+  /** The detection takes 6 s at most, the agent 1 s, and the wait for late writes 3 s. */
   private static final int FAILOVER_SECONDS = 13;
 
   private static final int FAULTS = 8;

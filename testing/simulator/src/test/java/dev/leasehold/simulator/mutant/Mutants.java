@@ -834,8 +834,8 @@ final class Mutants {
             .patch(
                 "engine",
                 "lockspace.FailureDetector",
-                "if (isAnswered) { peer.acquit(); } else {",
-                "{")
+                "peer.answersPings = true; peer.acquit();",
+                "peer.answersPings = true; peer.lostPings += 4;")
             .inFencingSeeds()
             .causing("early-fence"),
         Mutant.of("fence: a host that has never answered a ping is suspected")
@@ -871,6 +871,14 @@ final class Mutants {
                 "!hasSucceeded || isOver(begun, PROMPT)",
                 "!hasSucceeded")
             .inScenario("fencing/the-ports-of-a-switch-come-back-one-by-one.txt")
+            .causing("early-fence"),
+        Mutant.of("fence: the last of several missing hosts counts as silent")
+            .patch(
+                "engine",
+                "lockspace.FailureDetector",
+                "peer.state == State.SUSPECTED && isAnotherMissing(peer)",
+                "false")
+            .inScenario("fencing/a-switch-of-two-hosts-comes-back.txt")
             .causing("early-fence"),
         Mutant.of("fence: a silent host waits like any other")
             .patch(
