@@ -7,7 +7,7 @@
 . "$here/storage/uml.sh"
 
 store=/dev/vg/leases
-scenes='no_real_time refused_start_with_volume snapshot drain power_cut cut_cable' # the drains migrate there and back
+scenes='refused_start_with_volume snapshot drain power_cut cut_cable' # the drains migrate there and back
 target=iqn.2026-12.lab:san
 lun=/dev/mapper/360000000000000000e00000000010001
 
@@ -38,11 +38,6 @@ migrate() {
   must "$3" "lvchange -ay vg/$1"
   output=$(on "$2" "virsh migrate --live --p2p $1 qemu+tcp://$3/system") || fail "$1 was not migrated to $3: $output"
   must "$2" "lvchange -an vg/$1"
-}
-
-# This kernel has RT_GROUP_SCHED, and so refuses real-time priority to services.
-scene_no_real_time() {
-  on kvm1 'journalctl -u leasehold -p warning' | grep -q 'without real-time priority' || fail 'the daemon does not say that it lacks its priority'
 }
 
 # Without the volume, libvirt would refuse the start before it asks for a lease.

@@ -52,7 +52,12 @@ public final class HostLimits {
    * that they wait for ({@link RealTime}). Call it once, early.
    */
   public static List<String> highPriority(int priority) {
-    int result = RealTime.enable(priority);
+    return highPriority(priority, Runtime.getRuntime().availableProcessors());
+  }
+
+  /** Like {@link #highPriority(int)}, for a host with so many processors. */
+  public static List<String> highPriority(int priority, int processors) {
+    int result = RealTime.enable(priority, processors);
     return result == 0
         ? List.of()
         : List.of(

@@ -12,22 +12,33 @@ import java.nio.file.Files;
  * watchdog, and those that they wait for (docs/decisions/0090-renewals-have-their-own-threads.md).
  * The threads and programs that they start do not inherit it. No thread gets that priority before
  * {@link HostLimits#highPriority} is called. Thread-safe.
+ *
+ * <p>On a host with few processors, those threads get the highest ordinary priority instead. The
+ * JVM sometimes makes a thread spin until another thread has run. Real-time threads that spin on
+ * all processors would freeze the whole host (docs/spec/jvm-notes.md 3i).
  */
 public final class RealTime {
   private static final int CURRENT_THREAD = 0;
+
+  /** Two vital threads were seen to spin at once, and a join starts four. */
+  private static final int MIN_PROCESSORS = 4;
+
   private static final ThreadLocal<Boolean> ENTERED = ThreadLocal.withInitial(() -> false);
 
   /** The priority of vital threads, or 0 while they are scheduled like all other threads. */
   private static volatile int priority;
 
+  private static volatile boolean hasFewProcessors;
+
   private RealTime() {}
 
   /** Enables real-time priority. Returns 0, or the negative errno if the kernel refuses it. */
-  static int enable(int wanted) {
+  static int enable(int wanted, int processors) {
     if (ProcessCalls.isRealTime()) {
       // The administrator has given the whole process a priority, which must not be lowered.
       return 0;
     }
+    hasFewProcessors = processors < MIN_PROCESSORS;
     int result = raiseVmThread(wanted);
     if (result == 0) {
       priority = wanted;
@@ -41,7 +52,7 @@ public final class RealTime {
     for (File thread : threads == null ? new File[0] : threads) {
       try {
         if (Files.readString(thread.toPath().resolve("comm")).equals("VM Thread\n")) {
-          return ProcessCalls.roundRobin(Integer.parseInt(thread.getName()), wanted);
+          return raise(Integer.parseInt(thread.getName()), wanted);
         }
       } catch (IOException e) {
         // That thread has ended meanwhile.
@@ -59,8 +70,14 @@ public final class RealTime {
     if (priority > 0 && !ENTERED.get()) {
       ENTERED.set(true);
       // The kernel has granted this before. If it refuses now, the thread must still do its work.
-      int _ = ProcessCalls.roundRobin(CURRENT_THREAD, priority);
+      int _ = raise(CURRENT_THREAD, priority);
     }
+  }
+
+  private static int raise(int thread, int wanted) {
+    return hasFewProcessors
+        ? ProcessCalls.leastNice(thread)
+        : ProcessCalls.roundRobin(thread, wanted);
   }
 
   /** Whether {@link #enter} has taken effect on the current thread. */
@@ -74,7 +91,8 @@ public final class RealTime {
    * It must still call that method first, or it would pass the priority on.
    */
   public static void inherit(Runnable startsThread) {
-    boolean inherits = isEntered() && ProcessCalls.inheritedRoundRobin(priority) == 0;
+    boolean inherits =
+        isEntered() && !hasFewProcessors && ProcessCalls.inheritedRoundRobin(priority) == 0;
     try {
       startsThread.run();
     } finally {

@@ -23,12 +23,18 @@ import org.junit.jupiter.api.Test;
 /** Checks which threads of a real daemon have real-time priority. */
 @NeedsRoot
 class RealTimeTest {
-  private static final String AS_PACKAGED = "env LEASEHOLD_HIGH_PRIORITY=1";
+  private static final String WITH_PROCESSORS =
+      "env LEASEHOLD_HIGH_PRIORITY=1 JAVA_TOOL_OPTIONS=-XX:ActiveProcessorCount=";
+  private static final String AS_PACKAGED = WITH_PROCESSORS + 4;
   private static final String ORDINARY = "0 0";
   private static final String ROUND_ROBIN_1 = "1 2";
+  private static final String LEAST_NICE = "nice -20";
   private static final String WARNING = "without real-time priority";
 
-  /** Returns the names of the threads with this priority and policy (proc_pid_stat(5)). */
+  /**
+   * Returns the names of the threads with this priority and policy, or nice value
+   * (proc_pid_stat(5)).
+   */
   private static Set<String> threads(long pid, String scheduling) {
     Set<String> names = new TreeSet<>();
     File[] threads = new File("/proc/" + pid + "/task").listFiles();
@@ -37,7 +43,8 @@ class RealTimeTest {
         String stat = Files.readString(thread.toPath().resolve("stat"));
         int endOfName = stat.lastIndexOf(')');
         String[] fields = stat.substring(endOfName + 2).split(" ");
-        if (scheduling.equals(fields[37] + " " + fields[38])) {
+        if (scheduling.equals(fields[37] + " " + fields[38])
+            || scheduling.equals("nice " + fields[16])) {
           names.add(stat.substring(stat.indexOf('(') + 1, endOfName));
         }
       } catch (IOException e) {
@@ -86,6 +93,20 @@ class RealTimeTest {
   }
 
   @Test
+  void aHostWithFewProcessorsGetsNoRealTimeThreadThatCouldFreezeIt() throws Exception {
+    try (Sandbox box = Sandbox.create()) {
+      Cli daemon = daemonWithGuest(box, WITH_PROCESSORS + 2, "");
+
+      assertThat(threads(daemon.pid(), ROUND_ROBIN_1)).isEmpty();
+      assertThat(threads(daemon.pid(), LEAST_NICE))
+          .contains("VM Thread")
+          .anyMatch(name -> name.startsWith("lockspace "))
+          .noneMatch(name -> name.matches("java|C1 .*|ForkJoin.*"));
+      assertThat(daemon.err()).doesNotContain(WARNING);
+    }
+  }
+
+  @Test
   void aRefusalByTheKernelIsOneWarning() throws Exception {
     try (Sandbox box = Sandbox.create()) {
       String unable = "prlimit --rtprio=0 setpriv --bounding-set=-sys_nice,-sys_resource";
@@ -119,7 +140,7 @@ class RealTimeTest {
   /** A program whose vital task starts another vital task, a thread, and a program. */
   static final class VitalParent {
     public static void main(String[] arguments) {
-      HostLimits.highPriority(1).forEach(System.err::println);
+      HostLimits.highPriority(1, 4).forEach(System.err::println);
       Tasks tasks = new VirtualTasks(new LinuxClock(), (_, failure) -> failure.printStackTrace());
       Runnable stay = () -> tasks.sleep(Duration.ofMinutes(5));
       tasks.startVital(

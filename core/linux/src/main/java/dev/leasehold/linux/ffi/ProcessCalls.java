@@ -64,6 +64,9 @@ public final class ProcessCalls {
   public static final int REALTIME_PRIORITY = 14;
 
   private static final long INFINITY = -1;
+  private static final int PRIO_PROCESS = 0;
+  private static final int LEAST_NICE = -20;
+  private static final int SCHED_OTHER = 0;
   private static final int SCHED_FIFO = 1;
   private static final int SCHED_RR = 2;
   private static final int SCHED_RESET_ON_FORK = 0x40000000;
@@ -92,6 +95,18 @@ public final class ProcessCalls {
   public static int roundRobin(int thread, int priority) {
     return callInt(
         "sched_setscheduler", thread, SCHED_RR | SCHED_RESET_ON_FORK, new int[] {priority});
+  }
+
+  /**
+   * setpriority(2): the highest priority that is not real-time. Threads and processes that the
+   * thread starts do not inherit this.
+   *
+   * @param thread its kernel id, or 0 for the current thread
+   */
+  public static int leastNice(int thread) {
+    int result =
+        callInt("sched_setscheduler", thread, SCHED_OTHER | SCHED_RESET_ON_FORK, new int[] {0});
+    return result < 0 ? result : callInt("setpriority", PRIO_PROCESS, thread, LEAST_NICE);
   }
 
   /** Like {@link #roundRobin} for the current thread, but new threads and processes inherit it. */
