@@ -16,7 +16,7 @@ gate=(
   upgrade
   frozen-daemon+rollback
   stale-copy
-  power-fencing@nfs3
+  power-fencing
   late-write@plain
   hardware-watchdog
 )
@@ -821,6 +821,7 @@ scene_power_fencing() { # With fence_ipmilan, neither a frozen daemon nor a lost
   await_output kvm1 'leasehold check' 'cannot read the power state of host kvm2'
   set_bmc_password secret
   await_output kvm1 'leasehold check' 'the fence agent says that host kvm2 is on'
+  [ "$site" = nfs3 ] || prints kvm1 'leasehold check' 'file locks of a dead host' || fail 'check does not warn of the lease time'
   await_protection
   await_end_of_doubts
   sleep 65 # A host is fenced at once only after a minute of prompt renewals.
@@ -838,6 +839,8 @@ scene_power_fencing() { # With fence_ipmilan, neither a frozen daemon nor a lost
   within 30 'the fencing of kvm2' is_off kvm2
   note "kvm2 was off after $((SECONDS - from)) s"
   await_restart db2 $from
+  # With NFS 4, the restart has had to wait for the file locks of kvm2.
+  ! on kvm1 'journalctl -u leasehold' | grep 'failing over -> failed' || fail 'db2 was reported as failed'
   cable kvm2 san on
   cable kvm2 lan on
   undisturbed kvm1 web1 vault

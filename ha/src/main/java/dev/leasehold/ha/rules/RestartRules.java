@@ -644,7 +644,8 @@ public final class RestartRules {
       return notDue(EARLIER_GROUP, earlier.get());
     }
     if (view.progress().attempts().notBefore().filter(at -> host.nanos() - at < 0).isPresent()) {
-      return again(found, waiting(QUEUED));
+      boolean isLocked = view.progress().attempts().lockedSince().isPresent();
+      return again(found, waiting(isLocked ? GuestReason.IMAGE_LOCKED : QUEUED));
     }
     if (!view.turn().isOpen() || !host.mayStart()) {
       return waiting(QUEUED);

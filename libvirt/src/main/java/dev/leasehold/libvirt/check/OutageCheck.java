@@ -13,6 +13,7 @@ import dev.leasehold.linux.SystemProgram;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -27,6 +28,9 @@ public final class OutageCheck {
   private static final String SET_UP_LOCK_RECOVERY =
       "run \"leasehold setup\" again, which sets recover_lost_locks";
 
+  private static final Pattern LEASE_TIME = Pattern.compile("lease_time=([1-9][0-9]{0,5})");
+  private static final int SHORT_LEASE_SECONDS = 20;
+
   private OutageCheck() {}
 
   /**
@@ -35,20 +39,28 @@ public final class OutageCheck {
    * @param store the path of the store, which has Leasehold's format
    */
   public static List<CheckResult> of(HostEnvironment host, LeaseholdConfig config, String store) {
-    return of(
-        host.root(), config.outages().failsOverFast(), storeAndImages(store), SystemProgram.REAL);
-  }
-
-  static List<CheckResult> of(
-      Path root, boolean failsOverFast, List<String> paths, SystemProgram programs) {
-    List<CheckResult> found = new ArrayList<>(nfs(root, failsOverFast, paths).toList());
-    found.addAll(multipath(programs));
+    boolean failsOverFast = config.outages().failsOverFast();
+    boolean isQuick = failsOverFast || config.fenceCommand().isPresent();
+    List<CheckResult> found = of(host.root(), isQuick, storeAndImages(store), SystemProgram.REAL);
     if (failsOverFast) {
       found.add(
           Topic.OUTAGE.ok(
               "fast failover is on. Its price: a host that loses the storage and the other hosts at"
                   + " once stops its guests after 16 s, not after 8 io timeouts"));
     }
+    return found;
+  }
+
+  /**
+   * Checks the mounts of these paths, and all multipath devices.
+   *
+   * @param isQuick whether a failover may begin before a file server has dropped a dead host's
+   *     locks
+   */
+  static List<CheckResult> of(
+      Path root, boolean isQuick, List<String> paths, SystemProgram programs) {
+    List<CheckResult> found = new ArrayList<>(nfs(root, isQuick, paths).toList());
+    found.addAll(multipath(programs));
     return found;
   }
 
@@ -72,14 +84,14 @@ public final class OutageCheck {
     return finding instanceof Problem problem && problem.subject().equals(RECOVER_LOST_LOCKS);
   }
 
-  private static Stream<CheckResult> nfs(Path root, boolean failsOverFast, List<String> paths) {
+  private static Stream<CheckResult> nfs(Path root, boolean isQuick, List<String> paths) {
     return Mounts.below(root)
         .aboveAny(paths)
         .filter(Mounts.Mount::isNfs)
-        .flatMap(mount -> nfs(mount, root, failsOverFast).stream());
+        .flatMap(mount -> nfs(mount, root, isQuick).stream());
   }
 
-  private static List<CheckResult> nfs(Mounts.Mount mount, Path root, boolean failsOverFast) {
+  private static List<CheckResult> nfs(Mounts.Mount mount, Path root, boolean isQuick) {
     List<String> options = List.of(mount.options().split(",", -1));
     boolean isVersion4 = mount.type().equals("nfs4");
     List<CheckResult> found = new ArrayList<>();
@@ -100,7 +112,7 @@ public final class OutageCheck {
                   SET_UP_LOCK_RECOVERY)
               .with(Field.FILE, RECOVER_LOST_LOCKS));
     }
-    if (failsOverFast && mount.locksAtServer()) {
+    if (isQuick && mount.locksAtServer() && !hasShortLeaseTime(root, mount)) {
       found.add(
           Topic.OUTAGE.warning(
               "the server of %s keeps QEMU's file locks of a dead host %s, and no guest of that host starts before"
@@ -115,6 +127,15 @@ public final class OutageCheck {
                   : "mount it with the option nolock; the leases protect the disks"));
     }
     return found;
+  }
+
+  /** Whether the NFS 4 server of a mount has told this client a lease time of at most 20 s. */
+  private static boolean hasShortLeaseTime(Path root, Mounts.Mount mount) {
+    return Stream.of(
+            ProcFile.textOrEmpty(root.resolve("proc/self/mountstats")).split("(?m)^device "))
+        .filter(it -> it.contains(" mounted on " + mount.point() + " with "))
+        .flatMap(it -> LEASE_TIME.matcher(it).results())
+        .anyMatch(it -> Integer.parseInt(it.group(1)) <= SHORT_LEASE_SECONDS);
   }
 
   private static boolean recoversLostLocks(Path root) {

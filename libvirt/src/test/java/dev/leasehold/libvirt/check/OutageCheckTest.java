@@ -86,6 +86,21 @@ class OutageCheckTest {
   }
 
   @Test
+  void aShortLeaseTimeOfTheServerEndsThatWarning() throws IOException {
+    String statistics =
+        """
+        device nas:/a mounted on /four with fstype nfs4 statvers=1.1
+        \tnfsv4:\tbm0=0xfdffbfff,sessions,pnfs=not configured,lease_time=%d,lease_expired=0
+        device nas:/d mounted on /other with fstype nfs4 statvers=1.1
+        \tnfsv4:\tbm0=0xfdffbfff,sessions,pnfs=not configured,lease_time=10,lease_expired=0
+        """;
+    write("proc/self/mountstats", statistics.replace("%d", "90"));
+    assertThat(warnings(true, NO_MULTIPATH, "/four/a")).anyMatch(it -> it.contains("dead host"));
+    write("proc/self/mountstats", statistics.replace("%d", "20"));
+    assertThat(warnings(true, NO_MULTIPATH, "/four/a")).noneMatch(it -> it.contains("dead host"));
+  }
+
+  @Test
   void aMultipathDeviceIsNamedUnlessItQueues() {
     SystemProgram dmsetup =
         _ ->

@@ -483,6 +483,7 @@ public final class Scenario implements World.Driver {
       case "gets another host id" -> host.takeAnotherHostId();
       case "libvirt fails starts late" -> faults.get().add(SimLibvirt.Fault.FAILS_STARTS_LATE);
       case "libvirt fails starts" -> faults.get().add(SimLibvirt.Fault.FAILS_STARTS);
+      case "libvirt finds locked images" -> faults.get().add(SimLibvirt.Fault.LOCKED_IMAGES);
       case "libvirt delays starts" -> faults.get().add(SimLibvirt.Fault.DELAYS_STARTS);
       case "libvirt is overloaded" -> faults.get().add(SimLibvirt.Fault.OVERLOADED);
       case "libvirt spoils status files" -> faults.get().add(SimLibvirt.Fault.SPOILS_STATUS);

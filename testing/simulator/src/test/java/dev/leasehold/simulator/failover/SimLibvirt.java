@@ -100,6 +100,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     LACKS_PORTS,
     /** A start fails after it has got its leases, because QEMU cannot be executed. */
     FAILS_STARTS,
+    /** The file server still has the locks of a dead host. */
+    LOCKED_IMAGES,
     /** A start fails after it has got its leases, and after the guest's record was replaced. */
     FAILS_STARTS_LATE,
     /** The status file of a start cannot be read, and libvirt drops the reason for a refusal. */
@@ -444,6 +446,9 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
           daemon.tasks().sleep(Duration.ofMillis(50));
           if (faults.contains(Fault.FAILS_STARTS) || world.driver().failsToStart()) {
             throw new IOException("QEMU has failed");
+          }
+          if (faults.contains(Fault.LOCKED_IMAGES)) {
+            throw new IOException("Failed to get \"write\" lock");
           }
           definition.guest().isAboutToRun(how);
           writeLastWriter(qemu);
