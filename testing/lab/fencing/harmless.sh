@@ -68,6 +68,6 @@ play_harmless() { # [MINUTES]
   # Hosts that would not fence anybody at once would have proven nothing.
   await_calm
   time_failover on-kvm1
-  fence_attempts | grep -q 'is silent' || { note 'FAILS: the control was not fenced at once'; return 1; }
+  fence_attempts | grep -q 'on the network and on the storage' || { note 'FAILS: the control was not fenced at once'; return 1; }
   note "HOLDS: none of $count faults has got a host fenced, and the power cut has"
 }

@@ -69,7 +69,7 @@ final class FenceCheck {
             .map(it -> Threads.supply("leasehold-fence-check", () -> ofHost(store, it, question)))
             .toList();
     hosts.forEach(host -> found.addAll(host.join()));
-    return found;
+    return List.copyOf(found);
   }
 
   private static List<LeaderRecord> members(LeaseStore store) {

@@ -51,7 +51,7 @@ import java.util.function.BooleanSupplier;
  * proves less. The host is then fenced if it has not renewed for longer than a renewal takes on
  * slow storage, while this host could renew all that time, and no other host became unresponsive.
  * In both cases no {@link FenceVeto} may apply, and the configuration must name the host. If the
- * host shows a sign of life after all, the command is ended.
+ * host answers or renews after all, the command is ended.
  *
  * <p>Only the host that holds the lease {@link #CLAIM} runs the command. That lease's file is
  * created at the join, because a directory can refuse new files while its server waits for an
@@ -394,7 +394,8 @@ public final class Fencer implements LeaseListener, AutoCloseable {
         warn(
             "host %s is %s, and its disks are needed: fencing it with fence_command"
                 .formatted(
-                    who, isAtOnce ? "silent on the network and on the storage" : "unresponsive"));
+                    who,
+                    isAtOnce ? "unresponsive on the network and on the storage" : "unresponsive"));
         AtomicReference<String> objection = new AtomicReference<>("");
         BooleanSupplier isCancelled =
             () -> {
@@ -429,7 +430,7 @@ public final class Fencer implements LeaseListener, AutoCloseable {
         return Optional.of("this host has failed to use the storage");
       }
       if (isAtOnce && !isSilent()) {
-        return Optional.of("that host has shown a sign of life, or the storage has become slow");
+        return Optional.of("that host has answered or renewed, or the storage has become slow");
       }
       if (isSpared()) {
         return Optional.of("that host may be keeping its guests through a fault of the storage");

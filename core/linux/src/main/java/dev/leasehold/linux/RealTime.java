@@ -20,7 +20,7 @@ import java.nio.file.Files;
 public final class RealTime {
   private static final int CURRENT_THREAD = 0;
 
-  /** Two vital threads were seen to spin at once, and a join starts four. */
+  /** Two vital threads were seen to spin at once. This leaves room for a third. */
   private static final int MIN_PROCESSORS = 4;
 
   private static final ThreadLocal<Boolean> ENTERED = ThreadLocal.withInitial(() -> false);
@@ -63,8 +63,9 @@ public final class RealTime {
 
   /**
    * Gives the current platform thread real-time priority for the rest of its life, if that is
-   * enabled. Further calls are cheap, so a thread that may have started before the priority was
-   * enabled calls this in its loop.
+   * enabled, or else the highest ordinary priority if the host has few processors. Further calls
+   * are cheap, so a thread that may have started before the priority was enabled calls this in its
+   * loop.
    */
   public static void enter() {
     if (priority > 0 && !ENTERED.get()) {
@@ -88,7 +89,8 @@ public final class RealTime {
   /**
    * Runs code that starts a thread, and lets that thread inherit the priority of the current
    * thread. Otherwise the new thread would wait behind guests until it has called {@link #enter}.
-   * It must still call that method first, or it would pass the priority on.
+   * It must still call that method first, or it would pass the priority on. With few processors
+   * nothing is inherited.
    */
   public static void inherit(Runnable startsThread) {
     boolean inherits =

@@ -74,12 +74,6 @@ final class GuestController implements ProcessGate.Driver, StartCandidate {
   /** The longest pause between two starts of a guest whose disks are not there yet. */
   private static final Duration FOR_STORAGE = Duration.ofSeconds(20);
 
-  /**
-   * For this long a locked image is no failure of a restart. The lease time of an NFS 4 server is
-   * usually 90 s, and has begun before the first attempt.
-   */
-  private static final Duration DEAD_HOSTS_LOCKS = Duration.ofSeconds(100);
-
   private static final Duration MAX_PAUSE = Duration.ofMinutes(5);
 
   private final UUID uuid;
@@ -745,17 +739,8 @@ final class GuestController implements ProcessGate.Driver, StartCandidate {
 
   /** Sets the time of the next attempt to start a lost guest. */
   private void noteAttempt(GuestView.Attempts before, StartResult start) {
-    long now = ports.nanos();
-    Optional<Long> lockedSince = before.lockedSince();
-    Optional<String> failure = Optional.empty();
-    if (start instanceof StartResult.Failed failed) {
-      failure = Optional.of(failed.error());
-    } else if (start instanceof StartResult.ImageLocked locked) {
-      lockedSince = Optional.of(lockedSince.orElse(now));
-      if (now - lockedSince.get() > DEAD_HOSTS_LOCKS.toNanos()) {
-        failure = Optional.of(locked.error());
-      }
-    }
+    Optional<String> failure =
+        start instanceof StartResult.Failed failed ? Optional.of(failed.error()) : Optional.empty();
     int failures = before.failures() + (failure.isPresent() ? 1 : 0);
     long pause =
         Math.min(
@@ -763,7 +748,7 @@ final class GuestController implements ProcessGate.Driver, StartCandidate {
             (lacksStorage() ? FOR_STORAGE : MAX_PAUSE).toNanos());
     attempts =
         new GuestView.Attempts(
-            failures, failure.or(before::failure), Optional.of(now + pause), lockedSince);
+            failures, failure.or(before::failure), Optional.of(ports.nanos() + pause));
   }
 
   /** Pauses after a failed decision or action. A fault of the storage is reported elsewhere. */

@@ -29,6 +29,8 @@ import dev.leasehold.libvirt.domain.TrustedDefinitions.Vetted;
 import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.libvirt.leases.Log;
+import dev.leasehold.linux.ImageProbe;
+import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.ProcFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -44,6 +46,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -71,6 +74,9 @@ public record GuestStarter(
 
   private static final int SIGKILL = 9;
 
+  private static final Duration LOCK_PROBE = Duration.ofSeconds(3);
+  private static final Examinations LOCK_PROBES = new Examinations();
+
   @Override
   public boolean canCallLibvirt() {
     return Set.of(Availability.CONNECTED, Availability.DORMANT).contains(watch.availability());
@@ -79,6 +85,31 @@ public record GuestStarter(
   @Override
   public boolean hasLibvirtAnswered() {
     return watch.wasConnected();
+  }
+
+  @Override
+  public boolean isImageLocked(GuestRecord lost) {
+    Mounts mounts = Mounts.own();
+    List<String> images =
+        lost.leases().stream()
+            .map(GuestRecord.RecordedLease::disk)
+            .filter(it -> it.startsWith("/"))
+            .toList();
+    Set<String> points =
+        mounts.aboveAny(images).map(Mounts.Mount::point).collect(Collectors.toSet());
+    try {
+      return LOCK_PROBES.run(
+          () -> points,
+          LOCK_PROBE,
+          () ->
+              images.stream()
+                  .map(it -> SymbolicLinks.withoutLinks(it).toString())
+                  .filter(it -> mounts.above(it).filter(at -> at.type().equals("nfs4")).isPresent())
+                  .anyMatch(ImageProbe::isLocked));
+    } catch (IOException e) {
+      // An open hangs while the server waits for the dead host to return a delegation.
+      return mounts.aboveAny(images).anyMatch(it -> it.type().equals("nfs4"));
+    }
   }
 
   @Override

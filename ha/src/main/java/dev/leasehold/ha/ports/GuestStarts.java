@@ -3,6 +3,7 @@ package dev.leasehold.ha.ports;
 
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.DiskIdentity;
+import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.libvirt.client.LibvirtException;
@@ -31,6 +32,14 @@ public interface GuestStarts {
 
   /** Whether libvirt has answered this daemon. It answers nobody before its autostart has ended. */
   boolean hasLibvirtAnswered();
+
+  /**
+   * Whether an NFS 4 server still has a file lock on one of a lost guest's images, or does not say.
+   * QEMU would refuse such an image. Blocks for some seconds at most.
+   */
+  default boolean isImageLocked(GuestRecord lost) {
+    return false;
+  }
 
   /** Where a lost guest comes from. */
   enum Origin {

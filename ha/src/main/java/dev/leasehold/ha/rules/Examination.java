@@ -19,6 +19,8 @@ import java.util.stream.Stream;
  * @param record the record that was examined
  * @param isTakenInHand whether an administrator has undefined the guest on this host, which is its
  *     last one, or has given it another name or other disks
+ * @param isImageLocked whether its host is fenced, and a file server still has a lock on one of its
+ *     images
  * @param arrived the record that the guest should have instead, because it has migrated to a
  *     process that cannot record it any more
  * @param fault why the storage could not be read; the other components are then empty
@@ -31,6 +33,7 @@ public record Examination(
     Policies policies,
     LeaseEvidence leases,
     boolean isTakenInHand,
+    boolean isImageLocked,
     Optional<GuestRecord> arrived,
     Optional<String> fault) {
 

@@ -72,6 +72,9 @@ public enum GuestReason {
   EXAMINING("its leases are being read"),
   HOST_SHUT_DOWN("its host was shut down"),
   LEASES_IN_USE("one of its leases is still held"),
+  IMAGE_LOCKED(
+      "one of its images is still locked; an NFS 4 server keeps the file locks of a dead host for"
+          + " its lease time, usually 90 s"),
   STORE_AWAY("this host has not joined its store again"),
   LEFT_TO_HOST("host %s has the first right to start it"),
   LEFT_TO_OTHERS("it is left to the other hosts"),
@@ -80,9 +83,6 @@ public enum GuestReason {
   EARLIER_GROUP("it waits for %s, because of restart_first or auto_start_delay"),
   GROUP_NOT_READY("it waits for %s until %s, because of restart_wait"),
   QUEUED("it waits for its turn"),
-  IMAGE_LOCKED(
-      "one of its images is still locked; an NFS 4 server keeps the file locks of a dead host for"
-          + " its lease time, usually 90 s"),
   STARTING("it is being started on host %s"),
 
   // ---- lost guests that this host cannot restart ----

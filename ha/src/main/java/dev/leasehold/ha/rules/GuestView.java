@@ -157,16 +157,10 @@ public record GuestView(
    *
    * @param failure why the last start has failed
    * @param notBefore the earliest time of the next attempt, by the boot-time clock
-   * @param lockedSince when a start has first met a file lock of the guest's dead host
    */
-  public record Attempts(
-      int failures,
-      Optional<String> failure,
-      Optional<Long> notBefore,
-      Optional<Long> lockedSince) {
+  public record Attempts(int failures, Optional<String> failure, Optional<Long> notBefore) {
     /** This host has not tried to start the guest yet. */
-    public static final Attempts NONE =
-        new Attempts(0, Optional.empty(), Optional.empty(), Optional.empty());
+    public static final Attempts NONE = new Attempts(0, Optional.empty(), Optional.empty());
   }
 
   /**

@@ -98,6 +98,11 @@ public final class RestartRules {
   /** After this long, a guest that has not started counts as blocked, even without an obstacle. */
   private static final Duration OVERDUE_AFTER = Duration.ofMinutes(2);
 
+  /**
+   * How long an NFS 4 server may keep the locks of a fenced host. Its lease time is usually 90 s.
+   */
+  private static final Duration DEAD_HOSTS_LOCKS = Duration.ofMinutes(2);
+
   /** The most attempts after an outage. A guest's disks may come back later than its leases. */
   private static final int MAX_STARTS_AFTER_OUTAGE = 10;
 
@@ -137,6 +142,7 @@ public final class RestartRules {
     }
     return forMaintenance()
         .or(() -> forHeldLease(found))
+        .or(() -> forLockedImage(found))
         .or(this::forAnotherHost)
         .or(() -> refusal(found).or(this::forRoom).map(this::unlessOthersWait))
         .or(this::forEarlierGroup)
@@ -412,6 +418,17 @@ public final class RestartRules {
   }
 
   /**
+   * Holds back a guest whose QEMU would fail. All hosts see the same lock, so the placement and the
+   * order of the groups begin only when it is gone. A lock that stays fails the start, and so
+   * raises the alarm.
+   */
+  private Optional<Decision> forLockedImage(Examination found) {
+    return found.isImageLocked() && !host.isOver(downtime.since(), DEAD_HOSTS_LOCKS)
+        ? Optional.of(notDue(GuestReason.IMAGE_LOCKED))
+        : Optional.empty();
+  }
+
+  /**
    * Holds back a guest that a drain has meant for another host, or that its own host may restart.
    */
   private Optional<Decision> forAnotherHost() {
@@ -644,8 +661,7 @@ public final class RestartRules {
       return notDue(EARLIER_GROUP, earlier.get());
     }
     if (view.progress().attempts().notBefore().filter(at -> host.nanos() - at < 0).isPresent()) {
-      boolean isLocked = view.progress().attempts().lockedSince().isPresent();
-      return again(found, waiting(isLocked ? GuestReason.IMAGE_LOCKED : QUEUED));
+      return again(found, waiting(QUEUED));
     }
     if (!view.turn().isOpen() || !host.mayStart()) {
       return waiting(QUEUED);

@@ -53,6 +53,7 @@ record Examiner(Ports ports, GuestLedger ledger) {
         Examination.Policies.DEFAULT,
         LeaseEvidence.NONE,
         false,
+        false,
         Optional.empty(),
         fault);
   }
@@ -71,6 +72,7 @@ record Examiner(Ports ports, GuestLedger ledger) {
         Examination.Policies.DEFAULT,
         leases,
         isTakenInHand,
+        false,
         Optional.empty(),
         Optional.empty());
   }
@@ -105,6 +107,13 @@ record Examiner(Ports ports, GuestLedger ledger) {
             && record.run().end() != End.ON_PURPOSE;
     boolean isTakenInHand = leases.liveSuccessors().isEmpty() && isTakenInHand(record);
     Optional<GuestRecord> arrived = mayHaveMigrated ? arrived(record, hosts) : Optional.empty();
+    // Without a fencing, the leases outlast those locks. A lock is then that of a living process.
+    boolean isImageLocked =
+        record.run().end() == End.NONE
+            && hosts.liveness(record.run().member()) == Liveness.FENCED
+            && record.wantsFailover()
+            && !leases.inUse()
+            && ports.starts().isImageLocked(record);
     return new Examination(
         at,
         ports.nanos(),
@@ -113,6 +122,7 @@ record Examiner(Ports ports, GuestLedger ledger) {
         policies,
         leases,
         isTakenInHand,
+        isImageLocked,
         arrived,
         Optional.empty());
   }

@@ -89,20 +89,27 @@ public record MovePlanner(
         return steps;
       }
       work.proceed("waiting for the other hosts to check the guests");
+      work.noteProgress(); // The wait has a limit, and the next move must not begin beside it.
       ports.tasks().sleep(Work.POLL);
     }
   }
 
   /**
-   * A guest that no host takes yet waits for two more renewals. A host that has stalled must first
-   * renew, and this host sees that only with its own next renewal.
+   * If no host can take a guest, the wait is two renewal intervals longer. A host that has stalled
+   * must first renew, and this host sees that only with its own next renewal. A request does not
+   * wait so long again after one of its guests has stayed.
    */
   private Duration patience(List<MovePlan.Step> steps) {
+    boolean hasGuestStayed =
+        neighbours.moves().stream()
+            .anyMatch(
+                it -> isOfThisRequest(it) && it.stage() == Stage.ENDED && it.attempt().isEmpty());
     boolean waitsForHost =
-        steps.stream()
-            .anyMatch(it ->
-                it instanceof MovePlan.Stay stay
-                    && stay.obstacle().code() == MoveCause.Code.NO_TARGET);
+        !hasGuestStayed
+            && steps.stream()
+                .anyMatch(it ->
+                    it instanceof MovePlan.Stay stay
+                        && stay.obstacle().code() == MoveCause.Code.NO_TARGET);
     return waitsForHost ? PENDING.plus(ports.cluster().renewalInterval().multipliedBy(2)) : PENDING;
   }
 

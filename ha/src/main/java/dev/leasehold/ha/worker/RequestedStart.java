@@ -205,7 +205,6 @@ final class RequestedStart {
       case StartResult.NotTried _ -> new StageResult.Outdated();
       case StartResult.Destroyed _ ->
           refused(record, "its QEMU was destroyed or killed during the start");
-      case StartResult.ImageLocked locked -> refused(record, locked.error());
       case StartResult.Failed failed -> refused(record, failed.error());
     };
   }

@@ -166,9 +166,7 @@ public final class Restarter {
             begun.with(leftovers).attempted(after.untouched(), lost.restarts(), Optional.empty());
         boolean _ = ledger.replace(begun, failed);
       }
-      return lost.run().end() == End.NONE && StartErrors.isImageLocked(e)
-          ? new StartResult.ImageLocked(messageOf(e))
-          : new StartResult.Failed(messageOf(e));
+      return new StartResult.Failed(messageOf(e));
     }
   }
 

@@ -14,14 +14,6 @@ public sealed interface StartResult {
   record Destroyed() implements StartResult {}
 
   /**
-   * QEMU has found a file lock on an image of a guest that was lost with its host. An NFS 4 server
-   * keeps the locks of a dead host for its lease time, which outlasts a power fencing.
-   *
-   * @param error as in {@link Failed}
-   */
-  record ImageLocked(String error) implements StartResult {}
-
-  /**
    * The start has failed.
    *
    * @param error the text of libvirt or of the system, which is only shown

@@ -491,6 +491,7 @@ class GuestMachineTest {
         Examination.Policies.DEFAULT,
         LeaseEvidence.of(run, hosts, states),
         false,
+        false,
         Optional.empty(),
         Optional.empty());
   }

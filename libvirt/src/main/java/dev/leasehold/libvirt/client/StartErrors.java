@@ -30,9 +30,6 @@ public final class StartErrors {
 
   private static final Pattern TAKEN_PORT = Pattern.compile("Failed to reserve port ([0-9]{1,5})$");
 
-  private static final Pattern IMAGE_LOCKED =
-      Pattern.compile("Failed to get (shared )?\"[a-z ]+\" lock");
-
   private StartErrors() {}
 
   /**
@@ -53,11 +50,6 @@ public final class StartErrors {
   public static Optional<Long> takenPort(IOException failure) {
     Matcher port = TAKEN_PORT.matcher(refusalIn(failure));
     return port.find() ? Optional.of(Long.valueOf(port.group(1))) : Optional.empty();
-  }
-
-  /** Whether QEMU has found the file lock of another process on one of the guest's images. */
-  public static boolean isImageLocked(IOException failure) {
-    return IMAGE_LOCKED.matcher(refusalIn(failure)).find();
   }
 
   private static String refusalIn(IOException failure) {

@@ -46,7 +46,7 @@ final class FailureDetector {
   /** A suspicion that is not confirmed this long after the host's last datagram is dropped. */
   private static final Duration SUSPICION = Duration.ofSeconds(10);
 
-  /** A verdict ends this long after the host's last datagram, which is after any fence command. */
+  /** A verdict ends this long after the host's last datagram, so that the pings end, too. */
   private static final Duration VERDICT = Duration.ofMinutes(2);
 
   /**
@@ -83,7 +83,7 @@ final class FailureDetector {
     PREPARED,
     /** The host has missed a heartbeat, and is being pinged and watched on the storage. */
     SUSPECTED,
-    /** The host has given no sign of life in any of the three ways. */
+    /** The host has sent no datagram, has answered no ping, and has not renewed. */
     SILENT
   }
 
@@ -190,7 +190,7 @@ final class FailureDetector {
     peer.state = answer.isPrepared() ? State.PREPARED : State.UNPREPARED;
   }
 
-  /** Takes any other datagram of a host as a sign of life. A replay can only delay a fence. */
+  /** Takes any other datagram of a host as its heartbeat. A replay can only delay a fence. */
   synchronized void heard(long hostId) {
     Peer peer = peers.get(hostId);
     if (peer != null) {

@@ -63,7 +63,7 @@ public interface Outages {
   /**
    * Whether a host has fallen silent all at once: for some seconds its daemon has sent no datagram,
    * its kernel has answered no ping, and it has not renewed, while this host's renewals were
-   * prompt. Any sign of life ends that. It is a reason to fence the host, and no proof that the
+   * prompt. Any of the three ends that. It is a reason to fence the host, and no proof that the
    * host is off. Always false unless both hosts {@linkplain OutagePort#fences fence}. Does no I/O.
    */
   boolean isSilent(Name lockspace, Member host);

@@ -20,6 +20,7 @@ import dev.leasehold.ha.ports.LocalProcesses;
 import dev.leasehold.ha.ports.OwnLeases;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
+import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.PublishedAlarms.Restart;
@@ -839,6 +840,11 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
       host.log("the start of " + definition.name() + " has failed: " + e.getMessage());
       throw LibvirtException.refused(String.valueOf(e.getMessage()));
     }
+  }
+
+  @Override
+  public boolean isImageLocked(GuestRecord lost) {
+    return faults.contains(Fault.LOCKED_IMAGES);
   }
 
   @Override

@@ -830,7 +830,7 @@ final class Mutants {
                 "() -> lockspace.spec().hostId() == 1 && detector().isHurried()")
             .inFencingSeeds()
             .causing("early-fence"),
-        Mutant.of("fence: a ping is no sign of life")
+        Mutant.of("fence: a ping does not end a suspicion")
             .patch(
                 "engine",
                 "lockspace.FailureDetector",
@@ -846,12 +846,12 @@ final class Mutants {
                 "State.SUSPECTED")
             .inScenario("fencing/a-host-that-drops-pings-is-not-fenced-at-once.txt")
             .causing("early-fence"),
-        Mutant.of("fence: a question is no sign of life")
+        Mutant.of("fence: a question does not end a suspicion")
             .patch("engine", "lockspace.SplitWatch", "detector.heard(question.asker());", "")
             .inFencingSeeds()
             .from(3)
             .causing("early-fence"),
-        Mutant.of("fence: a renewal is no sign of life")
+        Mutant.of("fence: a renewal does not end a suspicion")
             .patch("engine", "lockspace.FailureDetector", "|| hasRenewed(peer, record.get())", "")
             .inFencingSeeds()
             .causing("early-fence"),
