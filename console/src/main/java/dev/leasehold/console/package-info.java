@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
  * What all commands share: their output, their exit codes, and the wording of errors. The
- * subpackages parse arguments and read lease areas. No command is implemented here.
+ * subpackages parse arguments, read lease areas and run configured commands. No command is
+ * implemented here.
  */
 @NullMarked
 package dev.leasehold.console;

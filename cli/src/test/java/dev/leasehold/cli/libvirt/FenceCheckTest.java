@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Problem;
-import dev.leasehold.daemon.command.ConfiguredCommand;
+import dev.leasehold.console.command.ConfiguredCommand;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -9,7 +9,7 @@ import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.console.ClockTime;
-import dev.leasehold.daemon.command.ConfiguredCommand;
+import dev.leasehold.console.command.ConfiguredCommand;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.ha.host.HostFitness;
 import dev.leasehold.ha.host.RememberedRefusals;

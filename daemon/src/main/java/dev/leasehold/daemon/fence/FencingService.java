@@ -4,7 +4,7 @@ package dev.leasehold.daemon.fence;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fence.FencePort;
 import dev.leasehold.cluster.fence.Fencer;
-import dev.leasehold.daemon.command.ConfiguredCommand;
+import dev.leasehold.console.command.ConfiguredCommand;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
 import dev.leasehold.engine.HostView;

@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.witness;
 
 import dev.leasehold.cluster.PromiseNetwork;
+import dev.leasehold.cluster.host.WitnessAddresses;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.MessageTags;
 import dev.leasehold.engine.outage.PromiseMessage;

@@ -3,6 +3,7 @@ package dev.leasehold.daemon.witness;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.host.WitnessAddresses;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.MessageTags;
 import dev.leasehold.engine.outage.PromiseMessage.Answer;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.witness;
+package dev.leasehold.cluster.host;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

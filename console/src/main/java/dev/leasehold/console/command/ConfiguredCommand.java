@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.command;
+package dev.leasehold.console.command;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.console.Printable;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.witness;
+package dev.leasehold.cluster.host;
 
 import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.linux.Threads;
@@ -55,7 +55,7 @@ public final class WitnessAddresses {
    *
    * @return empty if the text has another form
    */
-  static Optional<InetSocketAddress> parse(String text) {
+  public static Optional<InetSocketAddress> parse(String text) {
     Matcher parts = FORM.matcher(text);
     if (!parts.matches()) {
       return Optional.empty();
@@ -99,7 +99,7 @@ public final class WitnessAddresses {
   }
 
   /** The addresses at which other hosts may reach a socket, the most useful first. */
-  static List<String> of(InetSocketAddress bound) throws SocketException {
+  public static List<String> of(InetSocketAddress bound) throws SocketException {
     if (!bound.getAddress().isAnyLocalAddress()) {
       return List.of(text(bound.getAddress()) + ":" + bound.getPort());
     }
