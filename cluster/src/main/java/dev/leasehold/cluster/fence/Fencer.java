@@ -307,9 +307,9 @@ public final class Fencer implements LeaseListener, AutoCloseable {
      */
     void fenceIfDue(HostView seen, List<HostView> hosts, long until) {
       long now = now();
+      long heartbeat = heartbeats.firstSeenWith(host.hostId(), seen.timestamp(), now);
       // Time in which this host could not renew proves nothing about the other host.
-      Duration heartbeatAge =
-          Duration.ofNanos(now - Math.max(lastHeartbeat(host.hostId()), lastFault));
+      Duration heartbeatAge = Duration.ofNanos(now - Math.max(heartbeat, lastFault));
       boolean isOverdue =
           heartbeatAge.plus(finalWatch(seen)).compareTo(Timing.maxPause(ioTimeoutOf(seen))) >= 0;
       boolean isAtOnce = isSilent() && attempts.mayTryAtOnce(seen.timestamp());

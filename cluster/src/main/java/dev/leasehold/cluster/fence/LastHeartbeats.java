@@ -35,4 +35,13 @@ final class LastHeartbeats {
     SeenRenewal sign = changes.get(hostId);
     return sign == null ? now : sign.since();
   }
+
+  /**
+   * When a host's record was first seen with a timestamp; {@code now} if the last record that was
+   * observed has another one. The caller may know of a renewal that has not been observed yet.
+   */
+  synchronized long firstSeenWith(long hostId, long timestamp, long now) {
+    SeenRenewal sign = changes.get(hostId);
+    return sign == null || sign.record().timestamp() != timestamp ? now : sign.since();
+  }
 }

@@ -26,6 +26,14 @@ class LastHeartbeatsTest {
     assertThat(heartbeats.last(3, 400)).isEqualTo(300);
   }
 
+  /** The engine reads the lockspace, too, and can see a renewal before the next poll does. */
+  @Test
+  void aRenewalThatWasNotObservedYetDoesNotGetTheAgeOfTheOneBefore() {
+    heartbeats.observe(3, record(3, 7), 100);
+    assertThat(heartbeats.firstSeenWith(3, 7, 300)).isEqualTo(100);
+    assertThat(heartbeats.firstSeenWith(3, 8, 300)).isEqualTo(300);
+  }
+
   /** Whoever writes to the lockspace can write any owner there, another one each time. */
   @Test
   void aRecordThatNamesAnotherHostSaysNothingOfEither() {
