@@ -150,7 +150,8 @@ public final class StoreWatch {
       lastHeartbeat.put(member, clock.wallTime().minus(heartbeat.age()));
     }
     if (liveness.isLive() && manager.outages().isSilent(LOCKSPACE, member)) {
-      liveness = Liveness.LATE; // It should have renewed when it lost the network.
+      // A host that had only lost the network would have renewed its lease at once.
+      liveness = Liveness.LATE;
     }
     return switch (liveness) {
       case ALIVE, UNKNOWN, FENCED, REPLACED -> liveness;

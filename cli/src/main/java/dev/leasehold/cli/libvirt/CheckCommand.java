@@ -125,7 +125,10 @@ public final class CheckCommand extends Subcommand {
     return DaemonInquiry.ask(leases).reportIfAnswered().flatMap(DaemonReport::report);
   }
 
-  /** A store that hangs is not read, and only the daemon knows which hosts are alive. */
+  /**
+   * Checks power fencing, but only if this host's daemon answers and renews its lease. Otherwise
+   * the store may hang, and it is not known which hosts are alive.
+   */
   private static List<CheckResult> fencing(LeaseDirectory leases, LeaseholdConfig config) {
     if (config.fenceCommand().isEmpty()) {
       return List.of();

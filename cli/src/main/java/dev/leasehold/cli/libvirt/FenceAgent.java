@@ -16,7 +16,10 @@ import java.util.stream.Stream;
  * switch a healthy host off, so only one plain form of command is understood.
  */
 final class FenceAgent {
-  /** Text in which the shell finds no second command, no comment and no white space. */
+  /**
+   * The characters that a word of {@code fence_command} may have. None of them lets the shell begin
+   * a second command or a comment.
+   */
   private static final String PLAIN = "[\\w@%+=:,./${}-]++";
 
   private static final Pattern WORD =

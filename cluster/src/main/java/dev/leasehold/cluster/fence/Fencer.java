@@ -552,7 +552,9 @@ public final class Fencer implements LeaseListener, AutoCloseable {
     }
   }
 
-  /** When a host was last seen to have written its record. */
+  /**
+   * When this host's polls last saw another host's delta lease change, in boot-time nanoseconds.
+   */
   private long lastHeartbeat(long hostId) {
     return heartbeats.last(hostId, now());
   }

@@ -31,7 +31,10 @@ import java.util.function.LongFunction;
  * nanoseconds. Thread-safe; no port but the clock is called under the lock.
  */
 final class FailureDetector {
-  /** The pause between two renewals of a hurried host. A timestamp has only whole seconds. */
+  /**
+   * The pause between two renewals of a host that has lost contact with another host. A shorter
+   * pause would show nothing more, because a lease's timestamp counts whole seconds.
+   */
   static final Duration HURRIED_PAUSE = Duration.ofSeconds(1);
 
   /** A heartbeat is missed if the last answer is older than this, since each round takes 1 s. */
@@ -67,12 +70,13 @@ final class FailureDetector {
   /** How often it is tried whether a healthy host answers a ping. */
   private static final Duration PING_CHECK = Duration.ofSeconds(60);
 
-  /** The same after a ping was lost, which may have been chance. */
+  /** How soon a healthy host is pinged again after a lost ping, which may have been chance. */
   private static final Duration PING_RETRY = Duration.ofSeconds(5);
 
   private static final Duration PING_TIMEOUT = Duration.ofMillis(500);
 
-  // Pings and reads are counted, because time alone also passes while this host stands still.
+  // A verdict needs so many lost pings and unchanged reads of the suspect's lease. Elapsed time is
+  // not enough, because it also passes while this host is frozen and observes nothing.
   private static final int MIN_LOST_PINGS = 4;
   private static final int MIN_UNCHANGED_READS = 3;
 
@@ -94,7 +98,10 @@ final class FailureDetector {
     private long answeredAt;
     private long heardAt;
 
-    /** Whether its last ping was answered. Otherwise a firewall may be dropping all pings. */
+    /**
+     * Whether the host answers pings while it is healthy. If it does not, a firewall may be
+     * dropping them, and a lost ping says nothing about the host.
+     */
     private boolean answersPings;
 
     private boolean isBeingPinged;
@@ -139,7 +146,10 @@ final class FailureDetector {
 
   // ---- verdicts ----
 
-  /** See {@link dev.leasehold.engine.outage.Outages#isSilent}. */
+  /**
+   * Whether a host may be fenced at once, as {@link dev.leasehold.engine.outage.Outages#isSilent}
+   * defines it.
+   */
   synchronized boolean isSilent(Member host) {
     Peer peer = peers.get(host.hostId());
     return peer != null && peer.member.equals(host) && peer.state == State.SILENT && isCalm();
