@@ -45,7 +45,7 @@
 
   <properties>
     <!-- The version of Leasehold. -->
-    <revision>0.6.0</revision>
+    <revision>0.7.0</revision>
 
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
