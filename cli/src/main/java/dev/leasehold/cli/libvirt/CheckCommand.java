@@ -91,7 +91,8 @@ public final class CheckCommand extends Subcommand {
     terminal.progress("checking this host");
     String directory = Configuration.directory(leaseDir, files);
     LeaseDirectory leases = LeaseDirectory.ofDaemon(directory);
-    HostEnvironment host = Configuration.host(() -> hostId(leases));
+    DaemonAnswer daemon = DaemonInquiry.ask(leases);
+    HostEnvironment host = Configuration.host(() -> hostId(daemon));
     List<CheckResult> findings = new ArrayList<>(Doctor.examine(host, files, directory));
     ConfinementCheck.of(host.root()).ifPresent(findings::add);
     MailCheck.of(host.root(), files.config()).ifPresent(findings::add);
@@ -99,18 +100,17 @@ public final class CheckCommand extends Subcommand {
     SecretsCheck.ofPrivateFile(configuration.file()).ifPresent(findings::add);
     findings.addAll(SecretsCheck.ofPrivateDirectory(configuration.file()));
     boolean isMember = Configuration.isMember(files.config());
-    if (isMember || survivesOutages(leases)) {
+    if (isMember || survivesOutages(daemon)) {
       findings.addAll(SymbolicLinkCheck.of(host.root(), directory));
     }
     findings.addAll(
         isMember
             ? FailoverInquiry.check(leases, files.config(), terminal)
             : FailoverInquiry.missingHere(leases, files.config()));
-    findings.addAll(outages(leases, files.config(), host));
-    findings.addAll(fencing(leases, files.config()));
+    findings.addAll(outages(leases, daemon, files.config(), host));
+    findings.addAll(fencing(leases, daemon, files.config()));
     List<CheckLine> lines =
-        CheckLine.of(
-            DaemonProblems.forCheck(leases, DaemonInquiry.ask(leases)), findings, accepted);
+        CheckLine.of(DaemonProblems.forCheck(leases, daemon), findings, accepted);
     boolean isSafe = count(lines, Label.UNSAFE) == 0;
     terminal.endProgress();
     if (json) {
@@ -121,19 +121,19 @@ public final class CheckCommand extends Subcommand {
     return (isSafe ? ExitCode.OK : ExitCode.BAD_CONFIGURATION).number();
   }
 
-  private static Optional<Report> reportOfDaemon(LeaseDirectory leases) {
-    return DaemonInquiry.ask(leases).reportIfAnswered().flatMap(DaemonReport::report);
+  private static Optional<Report> reportOf(DaemonAnswer daemon) {
+    return daemon.reportIfAnswered().flatMap(DaemonReport::report);
   }
 
   /**
    * Checks power fencing, but only if this host's daemon answers and renews its lease. Otherwise
    * the store may hang, and it is not known which hosts are alive.
    */
-  private static List<CheckResult> fencing(LeaseDirectory leases, LeaseholdConfig config) {
+  private static List<CheckResult> fencing(
+      LeaseDirectory leases, DaemonAnswer daemon, LeaseholdConfig config) {
     if (config.fenceCommand().isEmpty()) {
       return List.of();
     }
-    DaemonAnswer daemon = DaemonInquiry.ask(leases);
     Optional<DaemonSpace> here = daemon.here().filter(it -> !it.isRenewalOverdue());
     Optional<DaemonReport> report = daemon.reportIfAnswered();
     if (here.isEmpty() || report.isEmpty()) {
@@ -147,8 +147,8 @@ public final class CheckCommand extends Subcommand {
                 && FailoverInquiry.isAlive(host, report.get(), config));
   }
 
-  private static boolean survivesOutages(LeaseDirectory leases) {
-    return reportOfDaemon(leases).map(Report::outages).orElse(List.of()).stream()
+  private static boolean survivesOutages(DaemonAnswer daemon) {
+    return reportOf(daemon).map(Report::outages).orElse(List.of()).stream()
         .anyMatch(Report.Outage::hasLeaseholdFormat);
   }
 
@@ -156,8 +156,8 @@ public final class CheckCommand extends Subcommand {
    * Whether the guests would survive an outage of the lease store, as this host's daemon sees it.
    */
   private static List<CheckResult> outages(
-      LeaseDirectory leases, LeaseholdConfig config, HostEnvironment host) {
-    Optional<Report> report = reportOfDaemon(leases);
+      LeaseDirectory leases, DaemonAnswer daemon, LeaseholdConfig config, HostEnvironment host) {
+    Optional<Report> report = reportOf(daemon);
     List<Report.Outage> outages = report.map(Report::outages).orElse(List.of());
     List<CheckResult> found = new ArrayList<>();
     for (Report.Outage outage : outages) {
@@ -201,7 +201,8 @@ public final class CheckCommand extends Subcommand {
     outages.stream()
         .filter(outage -> !outage.witnesses().isEmpty())
         .flatMap(outage ->
-            SwitchCheck.of(host.root(), config, outage.store(), witnessAddresses(leases, outage))
+            SwitchCheck.of(
+                host.root(), config, outage.store(), witnessAddresses(leases, daemon, outage))
                 .stream())
         .findFirst()
         .ifPresent(found::add);
@@ -209,8 +210,9 @@ public final class CheckCommand extends Subcommand {
   }
 
   /** The addresses that the witnesses have published; none if the lease store cannot be read. */
-  private static List<String> witnessAddresses(LeaseDirectory leases, Report.Outage outage) {
-    if (DaemonInquiry.ask(leases).here().filter(it -> !it.isRenewalOverdue()).isEmpty()) {
+  private static List<String> witnessAddresses(
+      LeaseDirectory leases, DaemonAnswer daemon, Report.Outage outage) {
+    if (daemon.here().filter(it -> !it.isRenewalOverdue()).isEmpty()) {
       return List.of();
     }
     List<String> names =
@@ -226,8 +228,8 @@ public final class CheckCommand extends Subcommand {
   }
 
   /** The host id of this host's daemon, or 0 if it has not joined. */
-  private static long hostId(LeaseDirectory leases) {
-    return DaemonInquiry.ask(leases)
+  private static long hostId(DaemonAnswer daemon) {
+    return daemon
         .here()
         .filter(space -> space.health() != Health.JOINING)
         .map(DaemonSpace::hostId)
