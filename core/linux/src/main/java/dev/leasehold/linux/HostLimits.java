@@ -58,13 +58,19 @@ public final class HostLimits {
   /** Like {@link #highPriority(int)}, for a host with so many processors. */
   public static List<String> highPriority(int priority, int processors) {
     int result = RealTime.enable(priority, processors);
-    return result == 0
-        ? List.of()
-        : List.of(
-            "the daemon runs without real-time priority ("
-                + Errno.describe(-result)
-                + "), so a renewal may be late on an overloaded host; if the kernel has"
-                + " RT_GROUP_SCHED, boot it with rt_group_sched=0 (Linux 6.16 and later)");
+    if (result == 0) {
+      return List.of();
+    }
+    String remedy =
+        RealTime.areFew(processors)
+            ? "give the daemon the capability CAP_SYS_NICE"
+            : "if the kernel has RT_GROUP_SCHED, boot it with rt_group_sched=0 (Linux 6.16 and"
+                + " later)";
+    return List.of(
+        "the daemon runs without real-time priority ("
+            + Errno.describe(-result)
+            + "), so a renewal may be late on an overloaded host; "
+            + remedy);
   }
 
   /** Leaves the terminal's session, so that closing the terminal does not end the daemon. */

@@ -38,12 +38,17 @@ public final class RealTime {
       // The administrator has given the whole process a priority, which must not be lowered.
       return 0;
     }
-    hasFewProcessors = processors < MIN_PROCESSORS;
+    hasFewProcessors = areFew(processors);
     int result = raiseVmThread(wanted);
     if (result == 0) {
       priority = wanted;
     }
     return result;
+  }
+
+  /** Whether a host with so many processors gets a nice value in place of real-time priority. */
+  static boolean areFew(int processors) {
+    return processors < MIN_PROCESSORS;
   }
 
   /** Raises the JVM's thread that runs the serial garbage collector while all others wait. */
