@@ -72,6 +72,9 @@ final class MessageCheck {
    */
   private final Map<Member, NavigableMap<Long, Long>> heartbeats = new HashMap<>();
 
+  /** When each delta lease was first found to be released. */
+  private final Map<Member, Long> releasedAt = new HashMap<>();
+
   private final Map<String, Messenger.Sent> lastOfIncident = new TreeMap<>();
   private final Map<Messenger.Sent, FailoverHost> senders = new IdentityHashMap<>();
   private final List<String> mail = new ArrayList<>();
@@ -103,9 +106,11 @@ final class MessageCheck {
       byte[] sector =
           world.disk().find(world.store().lockspacePath()).orElseThrow().sector(host.hostId() - 1);
       LeaderRecord lease = LeaderRecord.decode(MemorySegment.ofArray(sector), 0);
-      NavigableMap<Long, Long> seen =
-          heartbeatsOf(new Member(host.hostId(), lease.ownerGeneration()));
-      if (!lease.isFree() && !seen.containsValue(lease.timestamp())) {
+      Member member = new Member(host.hostId(), lease.ownerGeneration());
+      NavigableMap<Long, Long> seen = heartbeatsOf(member);
+      if (lease.isFree()) {
+        releasedAt.putIfAbsent(member, now());
+      } else if (!seen.containsValue(lease.timestamp())) {
         seen.put(now(), lease.timestamp());
       }
     }
@@ -241,14 +246,22 @@ final class MessageCheck {
   /**
    * Whether a delta lease has changed about a time, and not again before another. An observer sees
    * a heartbeat at its own next renewal. If it has missed renewals itself, it may have seen that
-   * heartbeat much later, or not at all.
+   * heartbeat much later, or not at all. It also misses a heartbeat that a release has overwritten
+   * between two of its renewals.
    */
   private boolean isLastHeartbeat(long told, Member member, long until, FailoverHost observer) {
     long slack = 3 * io() + ROUNDING;
     Long real = heartbeatsOf(member).floorKey(Math.max(until, told + ROUNDING));
-    return real != null
-        && (Math.abs(told - real) <= slack
-            || hasMissedRenewal(observer, Math.min(told, real) - slack));
+    if (real == null) {
+      return false;
+    }
+    Long beforeRelease =
+        releasedAt.containsKey(member)
+            ? heartbeatsOf(member).floorKey(releasedAt.get(member) - 2 * io())
+            : null;
+    return Math.abs(told - real) <= slack
+        || (beforeRelease != null && Math.abs(told - beforeRelease) <= slack)
+        || hasMissedRenewal(observer, Math.min(told, real) - slack);
   }
 
   /** Checks each field of a message. */

@@ -111,7 +111,8 @@ final class SimAlarms {
     Report raw = builder.build();
     DaemonStanding standing = standing(raw);
     List<Problem> found = ProblemList.merge(raw.problems(), standing.derived(host.now()));
-    headline.check(standing.usage(), found, raw);
+    // As in HostStatus, the headline also tells of the problems that other hosts have published.
+    headline.check(standing.usage(), ProblemList.merge(found, raw.problemsOfOthers()), raw);
     if (isDue) {
       dueAt = world.scheduler().now() + INTERVAL;
       events.poll(raw, found, it -> events.mayPersist(it) || overview.mayPersist(it, raw));
