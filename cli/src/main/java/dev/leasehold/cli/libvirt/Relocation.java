@@ -108,11 +108,7 @@ record Relocation(Requester host, Set<Request.Flag> flags) {
       }
       try {
         if (obstacle.isEmpty()) {
-          Set<Request.Flag> own = EnumSet.copyOf(options);
-          if (moves.containsKey(guest)) {
-            own.add(Request.Flag.IGNORE_RULES);
-          }
-          names.put(request(guest, home.orElseThrow(), facts, own), name);
+          names.put(request(guest, home.orElseThrow(), facts, options), name);
         }
       } catch (Failure e) {
         obstacle = Optional.of(e.firstLine());

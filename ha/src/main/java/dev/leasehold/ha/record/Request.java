@@ -83,9 +83,15 @@ public record Request(
     COLD,
     /** Each guest is shut down and started on another host, which needs no connection. */
     RESTART,
-    /** The guest is sent home. Nobody has chosen it for this move, so no risk is taken for it. */
+    /**
+     * The guest is sent home. Nobody has chosen it for this move, so no risk is taken for it. The
+     * command has applied the rules of groups to all its moves at once, so the daemon does not.
+     */
     HOME,
-    /** The guest may go to a host on which it breaks a rule to stay together or apart. */
+    /**
+     * The guest may go to a host on which it breaks a rule to stay together or apart. Version 0.6.0
+     * does not answer a request with this flag.
+     */
     IGNORE_RULES,
     /** A stop destroys the guest. */
     FORCE,

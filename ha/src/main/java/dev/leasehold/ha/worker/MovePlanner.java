@@ -168,7 +168,7 @@ public record MovePlanner(
         lostOn(facts),
         unconnected,
         way,
-        request.has(Request.Flag.IGNORE_RULES));
+        request.has(Request.Flag.IGNORE_RULES) || request.has(Request.Flag.HOME));
   }
 
   /**
