@@ -85,12 +85,12 @@ refuses_second_start() {
   on kvm1 virsh undefine db2
 }
 
-names_missing_login() { # For a moment, root can log in only from kvm2 to kvm1.
-  on kvm1 mount --bind /bin/false /usr/bin/ssh
-  prints kvm2 'leasehold check' 'host kvm2 cannot be reached from kvm1' || fail 'check has not tried the way back'
+names_missing_login() { # For a moment, the sshd of kvm2 refuses the user that receives migrations.
+  on kvm2 'echo DenyUsers leasehold-migration >/etc/ssh/sshd_config.d/deny.conf && systemctl reload ssh'
+  prints kvm2 'leasehold check' 'host kvm2 cannot log in to its own libvirt' || fail 'check has not tried the way back'
   prints kvm2 'leasehold drain kvm1 --cold --dry-run' 'web1 would stay: the connection to kvm2 fails' ||
     fail 'the dry run has not tried the connection'
-  on kvm1 umount --lazy /usr/bin/ssh
+  on kvm2 'rm /etc/ssh/sshd_config.d/deny.conf && systemctl reload ssh'
 }
 
 scene_setup() { # After the README's two commands, "check" has nothing to add, and a second start is refused.

@@ -53,7 +53,7 @@ import picocli.CommandLine.Option;
         id in it, the watchdog, and whether libvirt asks for leases and a daemon
         answers. It prints each problem, also those of the daemon, with what to do
         about it. Run it as root on every host. In a cluster, it also tries the
-        connections that a migration needs, to each other host and back. With a
+        login that a migration needs, on each other host and on this one. With a
         fence agent, it asks that agent for the power state of each other host.
 
         The command changes nothing. It only creates and removes one small file in the

@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
         other, and chooses those hosts as a failover does. A guest that cannot move is
         named, and keeps running here. libvirt reaches the other hosts by migrate_uri
         in leasehold.conf, which must work without a password. The dry run tries that
-        in both directions. With HOST, that host is drained. Needs root.
+        login, also on this host. With HOST, that host is drained. Needs root.
 
         From then on, and over reboots, no failover and no drain brings a guest to
         this host, until you run "leasehold drain --end". That command offers to bring
