@@ -37,6 +37,16 @@ record RecordVersion(long epoch, long rank, long revision, int precedence, Strin
   /** An end with an unknown cause may have been a stop, but it gives way to a known stop. */
   private static final long LEAP_OF_UNKNOWN_END = 1L << 20;
 
+  /** The precedence of a record whose guest still runs. */
+  private static final int UPDATE = 0;
+
+  /**
+   * The precedence of an update that replaces the file from which it was derived. If that write
+   * lands late, it gives way to the update of the next daemon, which has a file of its own and the
+   * newer firmware state.
+   */
+  private static final int UPDATE_IN_PLACE = -1;
+
   private static final Comparator<RecordVersion> ORDER =
       Comparator.comparingLong(RecordVersion::epoch)
           .thenComparingLong(RecordVersion::rank)
@@ -57,7 +67,10 @@ record RecordVersion(long epoch, long rank, long revision, int precedence, Strin
           case UNKNOWN -> LEAP_OF_UNKNOWN_END;
           default -> 1;
         };
-    return new RecordVersion(epoch, rank, revision + step, precedenceOf(record), fileId);
+    int ofRecord = precedenceOf(record);
+    boolean yields = ofRecord == UPDATE && fileId.equals(id);
+    return new RecordVersion(
+        epoch, rank, revision + step, yields ? UPDATE_IN_PLACE : ofRecord, fileId);
   }
 
   /**
@@ -83,7 +96,7 @@ record RecordVersion(long epoch, long rank, long revision, int precedence, Strin
     if (record.hasRestartAttempt()) {
       return 2;
     }
-    return record.run().end() == End.NONE ? 0 : 1;
+    return record.run().end() == End.NONE ? UPDATE : 1;
   }
 
   boolean isAfter(RecordVersion other) {

@@ -229,6 +229,17 @@ class RecordOrderTest {
   }
 
   @Test
+  void aLateUpdateOfAnEarlierDaemonDoesNotUndoThatOfTheNext() throws IOException {
+    run(kvm1, runOn(1, 5));
+    late(() -> run(kvm1, runOn(1, 5)));
+    run(daemonOn("kvm1"), runOn(1, 5).withoutHa());
+
+    land();
+
+    assertAllRead(runOn(1, 5).withoutHa());
+  }
+
+  @Test
   void aLateUpdateFromAnotherProcessDoesNotUndoTheEndOfItsRun() throws IOException {
     run(kvm1, runOn(1, 5));
     GuestStore restarted = daemonOn("kvm1");
