@@ -146,8 +146,18 @@ public final class StoreWatch {
     long begun = clock.bootNanos();
     Heartbeat heartbeat = Heartbeat.of(host, ioTimeout, begun);
     Liveness liveness = heartbeat.liveness();
-    if (liveness == Liveness.ALIVE) {
-      lastHeartbeat.put(member, clock.wallTime().minus(heartbeat.age()));
+    Instant seenAt = clock.wallTime().minus(heartbeat.age());
+    // The caller may have been blocked while the engine saw the host's last renewals.
+    boolean hasMissedRenewals =
+        (liveness == Liveness.LATE
+                || liveness == Liveness.UNRESPONSIVE
+                || liveness == Liveness.DEAD)
+            && lastHeartbeat
+                .find(member)
+                .filter(it -> it.plus(heartbeat.timing().io()).isBefore(seenAt))
+                .isPresent();
+    if (liveness == Liveness.ALIVE || hasMissedRenewals) {
+      lastHeartbeat.put(member, seenAt);
     }
     if (liveness.isLive() && manager.outages().isSilent(LOCKSPACE, member)) {
       // A host that had only lost the network would have renewed its lease at once.

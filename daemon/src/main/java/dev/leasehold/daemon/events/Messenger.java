@@ -358,6 +358,11 @@ public final class Messenger {
       }
       Problem chief = incident.chief();
       Optional<String> finder = finderOf(incident);
+      // A host that cannot renew its lease has only old findings about other hosts and guests.
+      boolean isOfOthers = incident instanceof HostAbsent || incident instanceof Incident.GuestDown;
+      if (isOfOthers && !finder.equals(Optional.of(ownName())) && !isAlive(ownName())) {
+        return;
+      }
       boolean awaitsRestarts = incident instanceof HostAbsent && before.isPresent();
       if (isTurn(
           id,
@@ -468,13 +473,14 @@ public final class Messenger {
         return;
       }
       boolean isAlone = cluster.isEmpty() || (peers.isPresent() && live().findAny().isEmpty());
-      Duration patience = isAlone && !isRestarting() ? Duration.ZERO : GATHERING;
+      // A guest is recorded as running a moment before its CPUs start, and that start may still
+      // fail.
+      Optional<Report.Guest> running =
+          before.flatMap(it -> MessageText.guestOf(it, report)).filter(Report.Guest::hasProcess);
+      Duration patience =
+          isAlone && !isRestarting() && running.isEmpty() ? Duration.ZERO : GATHERING;
       // A guest's new host may have died since its last heartbeat, and shows that only later.
-      boolean isOfGuest =
-          before
-              .flatMap(it -> MessageText.guestOf(it, report))
-              .filter(it -> it.hasProcess() && !it.host().equals(ownName()))
-              .isPresent();
+      boolean isOfGuest = running.filter(it -> !it.host().equals(ownName())).isPresent();
       if (!isTurn(id, /* isEnd= */ true, isOfGuest ? RECOVERY : patience, Optional.empty(), true)) {
         return;
       }
@@ -566,7 +572,12 @@ public final class Messenger {
                     && it.kind() != ProblemKind.STORAGE_SLOW
                     && it.get(Field.LOCKSPACE).isEmpty());
       }
-      return others().anyMatch(it -> it.name().equals(host) && it.liveness() == Liveness.ALIVE);
+      // The engine goes on reading the heartbeats while the reading of the peers hangs.
+      boolean isSilent =
+          report.problemsOf(ProblemKind.HOST_SILENT).stream()
+              .anyMatch(it -> it.get(Field.HOST).equals(host) && it.get(Field.LOCKSPACE).isEmpty());
+      return !isSilent
+          && others().anyMatch(it -> it.name().equals(host) && it.liveness() == Liveness.ALIVE);
     }
 
     /** Whether it is known which problems a host has now. */

@@ -74,11 +74,15 @@ public record PublishedAlarms(
       List<String> finders,
       List<String> told,
       String text) {
-    /** Returns the later of two messages with one id, or their sum if neither follows the other. */
+    /**
+     * Returns the later of two messages with one id, or their sum if neither follows the other. If
+     * one host has sent an end while another has sent an alarm, that alarm may have arrived last.
+     * So it counts as the later one, and gets an end of its own.
+     */
     public Message merge(Message other) {
       int order =
           Comparator.comparingLong(Message::serial)
-              .thenComparing(Message::isEnd)
+              .thenComparing(it -> !it.isEnd())
               .compare(this, other);
       if (order != 0) {
         return order > 0 ? this : other;

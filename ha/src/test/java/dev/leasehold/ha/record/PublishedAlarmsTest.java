@@ -54,6 +54,21 @@ class PublishedAlarmsTest {
   }
 
   @Test
+  void anAlarmThatWasSentBesideAnEndStillNeedsItsOwnEnd() {
+    Message alarm = firstMessage(/* isEnd= */ false);
+    Message end = firstMessage(/* isEnd= */ true);
+
+    assertThat(alarm.merge(end)).isEqualTo(alarm);
+    assertThat(end.merge(alarm)).isEqualTo(alarm);
+  }
+
+  private static Message firstMessage(boolean isEnd) {
+    Problem cause = ProblemKind.GUEST_DOWN.ofGuest("web");
+    return new Message(
+        "guest web", 1, isEnd, Instant.EPOCH, Instant.EPOCH, cause, List.of(), List.of(), "");
+  }
+
+  @Test
   void theAlarmsOfALaterVersionAreStillAlarms() {
     Fields newKind =
         new Fields().put("problem.0.kind", "new").put("problem.0.severity", "CRITICAL");
