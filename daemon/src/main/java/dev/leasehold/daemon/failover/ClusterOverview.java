@@ -302,7 +302,7 @@ public final class ClusterOverview {
             switch (guest.decision().reason()) {
               case HALTED -> down.with(Field.END, "halted");
               case CRASH_UNRECORDED -> down.with(Field.END, "unrecorded");
-              default -> down;
+              default -> seemsToRunHere(guest) ? down.with(Field.END, "unrecorded") : down;
             });
       }
     }
@@ -325,6 +325,17 @@ public final class ClusterOverview {
         .filter(
             it -> !ports.cluster().isInOutage() || it.kind() != ProblemKind.HOST_LOSS_NOT_COVERED)
         .forEach(report::addProblem);
+  }
+
+  /**
+   * Whether a guest's record tells the other hosts that it runs here, although it has no process.
+   * That is so after a failed restart, until the earlier record has been put back.
+   */
+  private boolean seemsToRunHere(GuestScheduler.Status guest) {
+    GuestRecord.Run run = guest.record().run();
+    return run.end() == End.NONE
+        && ports.cluster().member().equals(Optional.of(run.member()))
+        && !guest.hasProcess();
   }
 
   /** Whether a guest's record has a process, but does not show that the guest's CPUs run in it. */

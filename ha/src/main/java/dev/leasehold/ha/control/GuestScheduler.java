@@ -131,8 +131,12 @@ public final class GuestScheduler {
       RestartPolicy ha,
       List<String> keys) {}
 
-  /** A guest that has a record, with the last decision about it. */
-  public record Status(GuestRecord record, Decision decision, boolean hasHa) {
+  /**
+   * A guest that has a record, with the last decision about it.
+   *
+   * @param hasProcess whether the guest has a process on this host
+   */
+  public record Status(GuestRecord record, Decision decision, boolean hasHa, boolean hasProcess) {
     /** The time that another host gets to start a guest that was stopped for maintenance. */
     private static final Duration PLANNED_START = Duration.ofMinutes(5);
 
@@ -603,7 +607,7 @@ public final class GuestScheduler {
         GuestRecord record = shown.get().record();
         boolean hasHa =
             snapshot.filter(it -> it.hasHa(record.uuid(), record.guest().autostart())).isPresent();
-        all.add(new Status(record, shown.get().decision(), hasHa));
+        all.add(new Status(record, shown.get().decision(), hasHa, guest.hasProcess()));
       }
     }
     return all;

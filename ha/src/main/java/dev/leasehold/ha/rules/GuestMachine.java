@@ -98,7 +98,9 @@ public record GuestMachine(GuestView view) {
 
   private Decision withoutOrders() {
     Optional<Decision> last = view.progress().last();
-    if (view.progress().inProgress().isStart() && last.flatMap(Decision::downtime).isPresent()) {
+    Optional<Downtime> downtime = last.flatMap(Decision::downtime);
+    if (view.progress().inProgress().isStart()
+        && downtime.filter(it -> !isOvertaken(it)).isPresent()) {
       return RestartRules.whileStarting(view, last.get());
     }
     Decision byRecord =
@@ -108,6 +110,14 @@ public record GuestMachine(GuestView view) {
     return view.process()
         .map(process -> withProcess(process, byRecord))
         .orElseGet(() -> withoutProcess(byRecord));
+  }
+
+  /** Whether another host has recorded a new run of a guest whose start hangs on this host. */
+  private boolean isOvertaken(Downtime downtime) {
+    return view.record()
+        .filter(it -> it.run().end() == End.NONE && !view.isFromThisMachine(it))
+        .filter(it -> downtime.lost().filter(lost -> !lost.isSameRun(it)).isPresent())
+        .isPresent();
   }
 
   // ---- what this host has to do for the guest ----

@@ -20,14 +20,15 @@ class GuestDownTest {
   private static final Duration REBOOT_WAIT = Duration.ofMinutes(5);
 
   private static boolean isDown(GuestState state, GuestReason reason, boolean hasHa) {
-    return new GuestScheduler.Status(WEB, Decision.of(state, reason), hasHa).isDown(0, REBOOT_WAIT);
+    return new GuestScheduler.Status(WEB, Decision.of(state, reason), hasHa, false)
+        .isDown(0, REBOOT_WAIT);
   }
 
   private static boolean isDownAfter(int minutes, End end, GuestState state, GuestReason reason) {
     GuestRecord lost = WEB.ended(end);
     Downtime time =
         new Downtime(Optional.of(lost), 0, 0, Optional.empty(), Optional.empty(), false);
-    return new GuestScheduler.Status(lost, Decision.of(state, reason).during(time), true)
+    return new GuestScheduler.Status(lost, Decision.of(state, reason).during(time), true, false)
         .isDown(Duration.ofMinutes(minutes).toNanos(), REBOOT_WAIT);
   }
 
