@@ -114,7 +114,7 @@ class GuestStatesRuns {
     awaitRow(lab, "b", "web +failing over at [0-9:]+ +laba");
     lab.keepPage("b", "failover");
     assertThat(lab.query("b", "status").output())
-        .contains("the failover of guests chosen and web begins at");
+        .contains("guests chosen and web will restart on labb at");
     lab.awaitLog("b", "event=host_silent");
     awaitRow(lab, "b", "chosen +running +labb");
     awaitRow(lab, "b", "web +failing over .*it waits for the guest agent of chosen until");

@@ -45,6 +45,13 @@ class SplitStorageRuns {
     lab.define("a", "web", lab.disk("web.raw"));
     lab.define("b", "db", lab.disk("db.raw"));
     lab.start("a", "web").succeeded();
+    // A split of faultfs still shares the names of new files, so one that is being created would
+    // be empty on the other host.
+    String countLeases = "ls " + LibvirtLab.LEASES + " | grep -cE '^[0-9a-f]{32}$'";
+    lab.await(
+        "a",
+        "the leases of web's disk and claim",
+        () -> lab.sh("a", countLeases).strip().equals("2"));
     for (String host : List.of("a", "b")) {
       lab.awaitEvent(host, "lockspace_joined");
       lab.sh(host, "echo split >" + LibvirtLab.LEASES + "/.fault");
