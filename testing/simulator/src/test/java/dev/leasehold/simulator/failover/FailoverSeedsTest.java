@@ -10,6 +10,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Plays simulated {@link FailoverRun}s. {@code -Dleasehold.simulate.failovers=N} sets how many, and
@@ -80,6 +82,20 @@ class FailoverSeedsTest {
   @Test
   void aGuestThatIsLostAfterAnUnrecordedStartAndAMigrationRaisesAnAlarm() {
     assertThat(FailoverRun.play(9826, false).violation()).isEmpty();
+  }
+
+  @ParameterizedTest(name = "{1}")
+  @CsvSource({
+    "1711, the record of a failed restart cannot be put back",
+    "1716, one host mails an alarm while another mails its end",
+    "2466, the reading of the cluster hangs during the last renewals of a host",
+    "2836, a guest is recorded a moment before its CPUs start",
+    "3164, a host that cannot renew has an old finding about another host",
+    "3310, a restart hangs while another host runs the guest",
+    "3719, the record of a dead host lands while the reading of the cluster hangs"
+  })
+  void seedsThatOnceMadeAFalseStatement(long seed, String story) {
+    assertThat(FailoverRun.play(seed, false).violation()).as(story).isEmpty();
   }
 
   @Test

@@ -31,7 +31,14 @@ final class HeadlineCheck {
   HeadlineCheck(World world, SimDaemon daemon) {
     this.world = world;
     this.daemon = daemon;
-    this.checkedAt = world.scheduler().now();
+  }
+
+  /**
+   * New controllers begin to poll. The simulator keeps the engine across a restart of the daemon,
+   * and with it the heartbeats that it has taken for new ones.
+   */
+  void controllersBegin() {
+    checkedAt = world.scheduler().now();
   }
 
   /** The stated time of docs/internals/safety.md, "When the first line is green". */
@@ -61,6 +68,7 @@ final class HeadlineCheck {
             .filter(it ->
                 it.nanosWithoutWrite() > limit(timing).toNanos()
                     && !it.isLeftStopped()
+                    && !it.isJustRecorded()
                     && isKnowable(it))
             .findFirst();
     if (overdue.isEmpty()) {

@@ -72,8 +72,8 @@ final class MessageCheck {
    */
   private final Map<Member, NavigableMap<Long, Long>> heartbeats = new HashMap<>();
 
-  /** When each delta lease was first found to be released. */
-  private final Map<Member, Long> releasedAt = new HashMap<>();
+  /** When each delta lease was first found to be released, or replaced by a later generation. */
+  private final Map<Member, Long> overwrittenAt = new HashMap<>();
 
   private final Map<String, Messenger.Sent> lastOfIncident = new TreeMap<>();
   private final Map<Messenger.Sent, FailoverHost> senders = new IdentityHashMap<>();
@@ -108,8 +108,9 @@ final class MessageCheck {
       LeaderRecord lease = LeaderRecord.decode(MemorySegment.ofArray(sector), 0);
       Member member = new Member(host.hostId(), lease.ownerGeneration());
       NavigableMap<Long, Long> seen = heartbeatsOf(member);
+      overwrittenAt.putIfAbsent(new Member(host.hostId(), lease.ownerGeneration() - 1), now());
       if (lease.isFree()) {
-        releasedAt.putIfAbsent(member, now());
+        overwrittenAt.putIfAbsent(member, now());
       } else if (!seen.containsValue(lease.timestamp())) {
         seen.put(now(), lease.timestamp());
       }
@@ -246,8 +247,8 @@ final class MessageCheck {
   /**
    * Whether a delta lease has changed about a time, and not again before another. An observer sees
    * a heartbeat at its own next renewal. If it has missed renewals itself, it may have seen that
-   * heartbeat much later, or not at all. It also misses a heartbeat that a release has overwritten
-   * between two of its renewals.
+   * heartbeat much later, or not at all. It also misses a heartbeat that a release or a join has
+   * overwritten between two of its renewals.
    */
   private boolean isLastHeartbeat(long told, Member member, long until, FailoverHost observer) {
     long slack = 3 * io() + ROUNDING;
@@ -255,12 +256,12 @@ final class MessageCheck {
     if (real == null) {
       return false;
     }
-    Long beforeRelease =
-        releasedAt.containsKey(member)
-            ? heartbeatsOf(member).floorKey(releasedAt.get(member) - 2 * io())
+    Long lastLasting =
+        overwrittenAt.containsKey(member)
+            ? heartbeatsOf(member).floorKey(overwrittenAt.get(member) - 2 * io())
             : null;
     return Math.abs(told - real) <= slack
-        || (beforeRelease != null && Math.abs(told - beforeRelease) <= slack)
+        || (lastLasting != null && Math.abs(told - lastLasting) <= slack)
         || hasMissedRenewal(observer, Math.min(told, real) - slack);
   }
 
@@ -318,12 +319,16 @@ final class MessageCheck {
       return;
     }
     if (restart.end() == End.CRASHED) {
-      // A process that has died in its start counts, although its CPUs have never run.
+      // A process that has died in its start or its arrival counts, although its CPUs have never
+      // run.
       boolean hasCrashed =
           processes.stream()
               .takeWhile(it -> !it.equals(real.get().qemu()))
               .filter(it -> it.guest().equals(real.get().qemu().guest()))
-              .anyMatch(it -> it.ending() == End.CRASHED || it.phase() == Qemu.Phase.STARTING);
+              .anyMatch(it ->
+                  it.ending() == End.CRASHED
+                      || it.phase() == Qemu.Phase.STARTING
+                      || it.phase() == Qemu.Phase.ARRIVING);
       require(hasCrashed, "false-restart", speaker, restart);
     }
     for (FailoverHost former : world.hosts()) {

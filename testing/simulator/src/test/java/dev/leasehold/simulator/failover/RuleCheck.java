@@ -16,7 +16,8 @@ import java.util.Optional;
  *   <li>{@code forbidden-host}: Leasehold starts no guest on a host, and migrates none to a host,
  *       that an "only" rule or a reservation forbids.
  *   <li>{@code not-as-forecast}: after the death of a host without further faults, each of its
- *       guests runs where {@code leasehold check} has said, or stays down as it has said.
+ *       guests runs where {@code leasehold check} has said, or stays down as it has said. If that
+ *       forecast breaks a rule, the hosts may break another one, and so choose other targets.
  * </ul>
  */
 final class RuleCheck {
@@ -70,19 +71,21 @@ final class RuleCheck {
 
   /** Compares the guests of a dead host with the forecast from before its death. */
   void requireAsForecast(List<Placement.Choice> forecast) {
+    boolean breaksRule =
+        forecast.stream()
+            .flatMap(it -> it.best().stream())
+            .anyMatch(it -> it.fit().breach().isPresent());
     for (Placement.Choice choice : forecast) {
       Vm guest = world.guest(choice.subject().uuid());
       Optional<String> found = guest.running().map(it -> it.host().toString());
-      if (!found.equals(choice.target().map(GuestStore.Offer::host))) {
+      Optional<String> target = choice.target().map(GuestStore.Offer::host);
+      if (breaksRule ? found.isPresent() != target.isPresent() : !found.equals(target)) {
         world
             .scheduler()
             .fail(
                 "not-as-forecast",
                 "%s runs on %s, and not on %s"
-                    .formatted(
-                        guest,
-                        found.orElse("no host"),
-                        choice.target().map(GuestStore.Offer::host).orElse("no host")));
+                    .formatted(guest, found.orElse("no host"), target.orElse("no host")));
       }
       world.count(
           choice

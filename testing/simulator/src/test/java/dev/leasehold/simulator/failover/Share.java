@@ -95,6 +95,10 @@ final class Share {
         world.count("write that does not count");
         host.log("a write of " + name + " lands, and does not count");
       } else if (after.isPresent()) {
+        if (before.filter(it -> it.record().run().end() == GuestRecord.End.NONE).isPresent()
+            && after.get().record().run().end() != GuestRecord.End.NONE) {
+          world.guest(guest.get()).endIsRecorded();
+        }
         host.log("record " + SharedRecords.brief(after.get().record()) + " in " + name);
         world
             .guest(guest.get())

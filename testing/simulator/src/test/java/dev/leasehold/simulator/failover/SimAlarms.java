@@ -10,6 +10,7 @@ import dev.leasehold.daemon.failover.ClusterOverview;
 import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.ha.control.GuestScheduler;
 import dev.leasehold.ha.ports.Ports;
+import dev.leasehold.report.LossReport;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
@@ -52,7 +53,8 @@ final class SimAlarms {
     this.host = daemon.host();
     this.ports = ports;
     this.overview = new ClusterOverview(daemon.manager(), ports, scheduler, Optional.empty());
-    this.headline = new HeadlineCheck(world, daemon);
+    this.headline = daemon.headlineCheck();
+    headline.controllersBegin();
     this.events =
         new EventLog(
             ports.clock(),
@@ -138,7 +140,22 @@ final class SimAlarms {
         false,
         path,
         _ -> new HolderNames(),
-        List.of(),
+        openLosses(path),
         new StopOutcomes(_ -> false, _ -> false));
+  }
+
+  private List<LossReport> openLosses(String path) {
+    return daemon.losses().stream()
+        .filter(it -> !it.isOver())
+        .map(it ->
+            new LossReport(
+                it.lockspace(),
+                path,
+                it.member(),
+                host.now(),
+                Optional.empty(),
+                "the lease has expired",
+                List.of()))
+        .toList();
   }
 }

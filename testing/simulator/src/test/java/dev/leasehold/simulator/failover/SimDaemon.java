@@ -94,6 +94,7 @@ final class SimDaemon {
   private final LocalDisk jobs = new LocalDisk();
   private final List<StoreLoss> losses = new ArrayList<>();
   private final Optional<SimFencing> fencing;
+  private final HeadlineCheck headlineCheck;
   private SimControllers controllers;
 
   /** Each join names the previous membership, as {@code StoreMembership} does. */
@@ -107,6 +108,7 @@ final class SimDaemon {
     this.world = world;
     this.host = host;
     this.dice = dice;
+    this.headlineCheck = new HeadlineCheck(world, this);
     this.group = scheduler.newGroup(host.toString());
     this.clock = new SimClock(scheduler, dice.between(20, 100), 0);
     SimContext context = new SimContext(scheduler, host.id(), group, clock, dice);
@@ -520,6 +522,10 @@ final class SimDaemon {
 
   StoreWatch watch() {
     return watch;
+  }
+
+  HeadlineCheck headlineCheck() {
+    return headlineCheck;
   }
 
   SimControllers controllers() {

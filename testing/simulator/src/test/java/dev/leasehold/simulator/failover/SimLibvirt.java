@@ -86,6 +86,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   private final List<Qemu> unnoticed = new ArrayList<>();
   private final MemoryCheck memory;
   private final Map<Vm, Long> claimedAt = new HashMap<>();
+  private final Map<Vm, Integer> interventionsAtClaim = new HashMap<>();
   private boolean hasAnswered;
 
   /** What can be wrong with libvirt. */
@@ -140,6 +141,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   /** The daemon has decided to start a guest, or may have. */
   void isClaimed(Vm guest) {
     claimedAt.put(guest, world.scheduler().now());
+    interventionsAtClaim.put(guest, guest.interventions());
   }
 
   Set<Fault> faults() {
@@ -803,7 +805,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     if (faults.contains(Fault.OVERLOADED)) {
       awaitAnswer(OVERLOADED_START, isCalledOff);
     }
-    int interventions = definition.guest().interventions();
+    int interventions =
+        interventionsAtClaim.getOrDefault(definition.guest(), definition.guest().interventions());
     try {
       startForDaemon(definition, Vm.Start.RESTART, needsRoom);
     } catch (LibvirtException e) {

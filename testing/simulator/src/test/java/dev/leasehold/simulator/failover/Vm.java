@@ -111,6 +111,7 @@ final class Vm {
   private final Set<Trait> traits = EnumSet.noneOf(Trait.class);
   private final List<Long> restartedAt = new ArrayList<>();
   private long stoppedAt;
+  private long endRecordedAt;
   private Optional<Long> reportedDownAt = Optional.empty();
   private long reportedDowntime;
   private Optional<Qemu> handedOver = Optional.empty();
@@ -611,6 +612,11 @@ final class Vm {
       doubts.addAll(
           Set.of(GuestReason.CAUSE_UNKNOWN, GuestReason.MIGRATED_AWAY, GuestReason.DISKS_CHANGING));
     }
+    if (last.filter(it -> it.phase() == Qemu.Phase.LEAVING).isPresent()
+        && stored().filter(GuestRecord::hasRestartAttempt).isPresent()) {
+      // The share of a migration's destination has landed after the restart had begun.
+      doubts.add(GuestReason.LOST_UNRECORDED);
+    }
     if (stored().filter(it -> isSetBack(it.run().member())).isPresent()) {
       doubts.add(GuestReason.OVERDUE);
     }
@@ -769,6 +775,23 @@ final class Vm {
             it.run().end() == End.ON_PURPOSE
                 || (it.run().end().isMaintenance() && !it.wantsFailover()))
         .isPresent();
+  }
+
+  /** The end of a run has reached the storage. */
+  void endIsRecorded() {
+    endRecordedAt = world.scheduler().now();
+  }
+
+  /**
+   * Whether the record names a new process whose CPUs are about to start, or has got the end of a
+   * run so lately that not every host has read it.
+   */
+  boolean isJustRecorded() {
+    return world.scheduler().now() - endRecordedAt < 15 * World.SECOND
+        || createdAt.entrySet().stream()
+            .filter(it -> world.scheduler().now() - it.getValue() < 2 * World.SECOND)
+            .map(Map.Entry::getKey)
+            .anyMatch(it -> it.process().alive() && stored().filter(it::isOf).isPresent());
   }
 
   /** Says which known limit keeps a guest down that should run. */
