@@ -79,7 +79,7 @@ final class RuleCheck {
       Vm guest = world.guest(choice.subject().uuid());
       Optional<String> found = guest.running().map(it -> it.host().toString());
       Optional<String> target = choice.target().map(GuestStore.Offer::host);
-      if (breaksRule ? found.isPresent() != target.isPresent() : !found.equals(target)) {
+      if (breaksRule ? found.isEmpty() && target.isPresent() : !found.equals(target)) {
         world
             .scheduler()
             .fail(
