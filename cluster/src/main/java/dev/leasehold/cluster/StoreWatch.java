@@ -147,16 +147,18 @@ public final class StoreWatch {
     Heartbeat heartbeat = Heartbeat.of(host, ioTimeout, begun);
     Liveness liveness = heartbeat.liveness();
     Instant seenAt = clock.wallTime().minus(heartbeat.age());
-    // The caller may have been blocked while the engine saw the host's last renewals.
-    boolean hasMissedRenewals =
-        (liveness == Liveness.LATE
+    // The caller may have been blocked while the engine saw the host's last renewals. After a
+    // rejoin the engine counts from its first read, which is no heartbeat.
+    boolean isNewerThanNoted =
+        heartbeat.wasSeen()
+            && (liveness == Liveness.LATE
                 || liveness == Liveness.UNRESPONSIVE
                 || liveness == Liveness.DEAD)
             && lastHeartbeat
                 .find(member)
                 .filter(it -> it.plus(heartbeat.timing().io()).isBefore(seenAt))
                 .isPresent();
-    if (liveness == Liveness.ALIVE || hasMissedRenewals) {
+    if (liveness == Liveness.ALIVE || isNewerThanNoted) {
       lastHeartbeat.put(member, seenAt);
     }
     if (liveness.isLive() && manager.outages().isSilent(LOCKSPACE, member)) {
