@@ -104,6 +104,12 @@ public final class Messenger {
   /** When each fact of each open message was last true, by the boot-time clock. */
   private final Map<String, Map<String, Long>> trueAt = new HashMap<>();
 
+  /**
+   * The serial number under which two hosts have sent both an alarm and an end, by the id of the
+   * incident. Either may have arrived last, so the next message says what is true.
+   */
+  private final Map<String, Long> contradicted = new HashMap<>();
+
   private final List<Restart> ownRestarts = new ArrayList<>();
   private List<Problem> publishedProblems = List.of();
   private long publishedAt;
@@ -319,6 +325,9 @@ public final class Messenger {
       if (known != null && known.serial() < message.serial()) {
         trueAt.remove(message.id());
       }
+      if (known != null && known.serial() == message.serial() && known.isEnd() != message.isEnd()) {
+        contradicted.put(message.id(), message.serial());
+      }
       remember(last, message);
       remember(delivered, message);
     }
@@ -350,7 +359,11 @@ public final class Messenger {
       List<Problem> lasting =
           incident.details().stream().flatMap(it -> asAnnounced(it).stream()).toList();
       Set<String> news = MessageEvents.checksums(incident.news(lasting).stream());
-      Set<String> told = before.map(it -> stillTold(it, incident, news)).orElseGet(TreeSet::new);
+      Set<String> told =
+          before
+              .filter(it -> it.serial() != contradicted.getOrDefault(id, 0L))
+              .map(it -> stillTold(it, incident, news))
+              .orElseGet(TreeSet::new);
       boolean hasNews = told.addAll(news);
       List<Restart> untold = untoldRestarts(id, told);
       if (!hasNews && (untold.isEmpty() || !(incident instanceof HostAbsent))) {
@@ -572,12 +585,16 @@ public final class Messenger {
                     && it.kind() != ProblemKind.STORAGE_SLOW
                     && it.get(Field.LOCKSPACE).isEmpty());
       }
-      // The engine goes on reading the heartbeats while the reading of the peers hangs.
-      boolean isSilent =
-          report.problemsOf(ProblemKind.HOST_SILENT).stream()
-              .anyMatch(it -> it.get(Field.HOST).equals(host) && it.get(Field.LOCKSPACE).isEmpty());
-      return !isSilent
-          && others().anyMatch(it -> it.name().equals(host) && it.liveness() == Liveness.ALIVE);
+      return others()
+          .anyMatch(
+              it -> it.name().equals(host) && it.liveness() == Liveness.ALIVE && !isSilent(it));
+    }
+
+    /** The engine goes on reading the heartbeats while the reading of the peers hangs. */
+    private boolean isSilent(Peer host) {
+      return report.problemsOf(ProblemKind.HOST_SILENT).stream()
+          .filter(it -> it.get(Field.LOCKSPACE).isEmpty())
+          .anyMatch(it -> it.get(Field.HOST_ID).equals(Long.toString(host.member().hostId())));
     }
 
     /** Whether it is known which problems a host has now. */
@@ -676,6 +693,7 @@ public final class Messenger {
             .map(Message::id)
             .collect(Collectors.toSet());
     trueAt.keySet().retainAll(openMessages);
+    contradicted.keySet().retainAll(openMessages);
     // A problem that is not found now may come back within its hold, so it keeps its incident open.
     Set<String> open = new TreeSet<>(lasting);
     own.forEach(it -> open.add(incidents.ownId(it.problem())));

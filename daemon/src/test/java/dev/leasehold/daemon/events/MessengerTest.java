@@ -169,6 +169,31 @@ class MessengerTest {
   // ---- who sends ----
 
   @Test
+  void anAlarmIsSentOnceMoreIfAnotherHostHasSentItsEndAtTheSameTime() {
+    pass(200, UNCOVERED);
+    assertThat(sent).hasSize(1);
+    Message alarm = sent.getFirst();
+    Message end =
+        new Message(
+            alarm.id(),
+            alarm.serial(),
+            true,
+            alarm.since(),
+            alarm.at(),
+            alarm.cause(),
+            List.of(),
+            List.of(),
+            "it is over");
+    PublishedAlarms alarms =
+        new PublishedAlarms(List.of(), List.of(), false, List.of(end), List.of());
+    formerHosts.add(new Peer("kvm4", new Member(4, 1), Liveness.LEFT, alarms));
+
+    pass(600, UNCOVERED);
+
+    assertThat(sent).extracting(Message::isEnd).containsExactly(false, false);
+  }
+
+  @Test
   void anAlarmOfOneHostIsToldEvenIfItIsOverAtTheNextPoll() {
     find(kvm3, 2, DENIED);
     find(kvm3, 120);

@@ -77,7 +77,7 @@ public record PublishedAlarms(
     /**
      * Returns the later of two messages with one id, or their sum if neither follows the other. If
      * one host has sent an end while another has sent an alarm, that alarm may have arrived last.
-     * So it counts as the later one, and gets an end of its own.
+     * So it counts as the later one, and keeps its incident open.
      */
     public Message merge(Message other) {
       int order =
