@@ -42,8 +42,9 @@ record RecordVersion(long epoch, long rank, long revision, int precedence, Strin
 
   /**
    * The precedence of an update that replaces the file from which it was derived. If that write
-   * lands late, it gives way to the update of the next daemon, which has a file of its own and the
-   * newer firmware state.
+   * lands late, it gives way to the update of the daemon that has replaced its writer after a
+   * restart, which has a file of its own and the newer firmware state. The model leaves that tie to
+   * the id, and so covers both outcomes.
    */
   private static final int UPDATE_IN_PLACE = -1;
 

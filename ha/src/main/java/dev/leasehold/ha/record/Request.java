@@ -85,7 +85,8 @@ public record Request(
     RESTART,
     /**
      * The guest is sent home. Nobody has chosen it for this move, so no risk is taken for it. The
-     * command has applied the rules of groups to all its moves at once, so the daemon does not.
+     * command has applied the rules of groups to all its moves at once, so the daemon does not
+     * check them again.
      */
     HOME,
     /**

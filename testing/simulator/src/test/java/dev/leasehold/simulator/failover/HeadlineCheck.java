@@ -34,8 +34,8 @@ final class HeadlineCheck {
   }
 
   /**
-   * New controllers begin to poll. The simulator keeps the engine across a restart of the daemon,
-   * and with it the heartbeats that it has taken for new ones.
+   * Notes that new controllers begin to poll. Their pause is no standstill, and an earlier
+   * interruption still counts, because the simulator keeps the engine across such a restart.
    */
   void controllersBegin() {
     checkedAt = world.scheduler().now();
@@ -68,7 +68,7 @@ final class HeadlineCheck {
             .filter(it ->
                 it.nanosWithoutWrite() > limit(timing).toNanos()
                     && !it.isLeftStopped()
-                    && !it.isJustRecorded()
+                    && !it.isJustRecorded(daemon.host())
                     && isKnowable(it))
             .findFirst();
     if (overdue.isEmpty()) {

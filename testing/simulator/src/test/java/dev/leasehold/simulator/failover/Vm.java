@@ -614,7 +614,7 @@ final class Vm {
     }
     if (last.filter(it -> it.phase() == Qemu.Phase.LEAVING).isPresent()
         && stored().filter(GuestRecord::hasRestartAttempt).isPresent()) {
-      // The share of a migration's destination has landed after the restart had begun.
+      // The destination of a migration has got its shared lease after the restart had begun.
       doubts.add(GuestReason.LOST_UNRECORDED);
     }
     if (stored().filter(it -> isSetBack(it.run().member())).isPresent()) {
@@ -784,10 +784,11 @@ final class Vm {
 
   /**
    * Whether the record names a new process whose CPUs are about to start, or has got the end of a
-   * run so lately that not every host has read it.
+   * run so lately that another host need not have read it.
    */
-  boolean isJustRecorded() {
-    return world.scheduler().now() - endRecordedAt < 15 * World.SECOND
+  boolean isJustRecorded(FailoverHost reader) {
+    boolean isOtherHost = !last.orElseThrow().host().equals(reader);
+    return (isOtherHost && world.scheduler().now() - endRecordedAt < 15 * World.SECOND)
         || createdAt.entrySet().stream()
             .filter(it -> world.scheduler().now() - it.getValue() < 2 * World.SECOND)
             .map(Map.Entry::getKey)
