@@ -61,8 +61,11 @@ public final class ServerFuzz {
     SERVER.awaitConnections(0);
     check(ENGINE.violations(), "asked for somebody who is not registered");
     check(List.copyOf(ENGINE.holders()), "still registered");
+    // The fuzzer learns these words, and puts them into names that lines of lower levels quote.
     check(
-        SERVER.daemon().lines().stream().filter(line -> line.contains("fault in the")).toList(),
+        SERVER.daemon().lines().stream()
+            .filter(line -> line.startsWith("ERROR ") && line.contains("fault in the daemon: "))
+            .toList(),
         "faults");
   }
 
