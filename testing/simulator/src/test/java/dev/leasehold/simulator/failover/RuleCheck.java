@@ -17,7 +17,8 @@ import java.util.Optional;
  *       that an "only" rule or a reservation forbids.
  *   <li>{@code not-as-forecast}: after the death of a host without further faults, each of its
  *       guests runs where {@code leasehold check} has said, or stays down as it has said. If that
- *       forecast breaks a rule, the hosts may break another one, and so choose other targets.
+ *       forecast breaks a rule, a guest of a group may go elsewhere, and so may the guests after
+ *       it.
  * </ul>
  */
 final class RuleCheck {
@@ -75,11 +76,15 @@ final class RuleCheck {
         forecast.stream()
             .flatMap(it -> it.best().stream())
             .anyMatch(it -> it.fit().breach().isPresent());
+    boolean hasDiverged = false;
     for (Placement.Choice choice : forecast) {
       Vm guest = world.guest(choice.subject().uuid());
       Optional<String> found = guest.running().map(it -> it.host().toString());
       Optional<String> target = choice.target().map(GuestStore.Offer::host);
-      if (breaksRule ? found.isEmpty() && target.isPresent() : !found.equals(target)) {
+      PlacementRules rules = world.records().policy(guest.uuid().toString()).rules();
+      boolean isInGroup = !rules.together().isEmpty() || !rules.apart().isEmpty();
+      hasDiverged |= breaksRule && isInGroup && !found.equals(target);
+      if (hasDiverged ? found.isEmpty() && target.isPresent() : !found.equals(target)) {
         world
             .scheduler()
             .fail(

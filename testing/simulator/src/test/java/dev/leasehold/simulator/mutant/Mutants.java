@@ -158,7 +158,7 @@ final class Mutants {
                 "newRound(leaving, List.of())")
             .patch("ha", "placement.FailoverPlan", "round.pass(early.remove());", "early.remove();")
             .inScene(Scenes.FAILOVER)
-            .from(41)
+            .from(377)
             .within(300)
             .causing("not-as-forecast"),
         Mutant.of("messages: a restart is dated too early")
