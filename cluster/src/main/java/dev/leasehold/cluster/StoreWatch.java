@@ -147,8 +147,9 @@ public final class StoreWatch {
     Heartbeat heartbeat = Heartbeat.of(host, ioTimeout, begun);
     Liveness liveness = heartbeat.liveness();
     Instant seenAt = clock.wallTime().minus(heartbeat.age());
-    // The caller may have been blocked while the engine saw the host's last renewals. After a
-    // rejoin the engine counts from its first read, which is no heartbeat.
+    // The engine may have seen further renewals of a host since this method last found it alive,
+    // so the noted heartbeat is updated for a missing host too. That needs a renewal that was
+    // really seen, because after a rejoin the age counts from the engine's first read.
     boolean isNewerThanNoted =
         heartbeat.wasSeen()
             && (liveness == Liveness.LATE

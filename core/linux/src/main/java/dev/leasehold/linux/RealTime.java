@@ -46,7 +46,7 @@ public final class RealTime {
     return result;
   }
 
-  /** Whether a host with so many processors gets a nice value in place of real-time priority. */
+  /** Whether these processors are too few for real-time threads, so that a nice value is used. */
   static boolean areFew(int processors) {
     return processors < MIN_PROCESSORS;
   }

@@ -590,7 +590,10 @@ public final class Messenger {
               it -> it.name().equals(host) && it.liveness() == Liveness.ALIVE && !isSilent(it));
     }
 
-    /** The engine goes on reading the heartbeats while the reading of the peers hangs. */
+    /**
+     * Whether this host has an alarm that the peer is unresponsive. That alarm can be newer than
+     * the peer's liveness, which stays as it is while a read of the cluster's records hangs.
+     */
     private boolean isSilent(Peer host) {
       return report.problemsOf(ProblemKind.HOST_SILENT).stream()
           .filter(it -> it.get(Field.LOCKSPACE).isEmpty())
