@@ -275,14 +275,18 @@ public final class Placement {
       }
     }
 
-    /** Sums up the memory that the followers of each group will need on the group's new host. */
+    /**
+     * Sums up the memory that the followers of each group will need on the group's new host. For a
+     * split group that is the host of its first guest by name, because a plan that is made in the
+     * middle of a failover does not know in which order the guests were placed.
+     */
     private void expectFollowers() {
       expected.clear();
       for (List<Subject> group : followers.values()) {
         long memory = group.stream().mapToLong(Subject::memory).sum();
         book.companionsOf(group.getFirst()).stream()
             .filter(it -> !ahead.contains(it.guest().uuid()))
-            .findFirst()
+            .min(Comparator.comparing(it -> it.guest().name()))
             .ifPresent(it -> expected.merge(it.machine(), memory, Long::sum));
       }
     }
