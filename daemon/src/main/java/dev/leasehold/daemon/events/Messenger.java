@@ -701,6 +701,11 @@ public final class Messenger {
     Set<String> open = new TreeSet<>(lasting);
     own.forEach(it -> open.add(incidents.ownId(it.problem())));
     report.problems().forEach(it -> open.add(incidents.ownId(it)));
+    // The other hosts take a guest for running by its record, although its start may hang or fail.
+    report.guests().stream()
+        .filter(it -> it.uuid().isPresent() && it.host().equals(ownName()))
+        .filter(it -> it.state().runs() && it.runningSince().isEmpty())
+        .forEach(it -> open.add(Incidents.ofGuest(it.name())));
     open.retainAll(openMessages);
     published =
         new PublishedAlarms(

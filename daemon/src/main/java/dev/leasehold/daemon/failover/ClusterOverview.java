@@ -329,13 +329,15 @@ public final class ClusterOverview {
 
   /**
    * Whether a guest's record tells the other hosts that it runs here, although it has no process.
-   * That is so after a failed restart, until the earlier record has been put back.
+   * That is so after a failed start, until the earlier record has been put back.
    */
   private boolean seemsToRunHere(GuestScheduler.Status guest) {
+    return isRecordedHere(guest) && !guest.hasProcess();
+  }
+
+  private boolean isRecordedHere(GuestScheduler.Status guest) {
     GuestRecord.Run run = guest.record().run();
-    return run.end() == End.NONE
-        && ports.cluster().member().equals(Optional.of(run.member()))
-        && !guest.hasProcess();
+    return run.end() == End.NONE && ports.cluster().member().equals(Optional.of(run.member()));
   }
 
   /** Whether a guest's record has a process, but does not show that the guest's CPUs run in it. */
@@ -408,6 +410,9 @@ public final class ClusterOverview {
     Guest.Ha ha =
         !status.hasHa() ? Guest.Ha.OFF : obstacle.isPresent() ? Guest.Ha.BLOCKED : Guest.Ha.ON;
     boolean seemsToRun = runsOrIsPaused(decision.state());
+    // A run is recorded before its CPUs start. Only its own host knows whether they have.
+    boolean isKnownToRun =
+        seemsToRun && (!isRecordedHere(status) || (status.hasProcess() && !status.isStarting()));
     String reason = decision.message(ports.daemon()::shown);
     Optional<String> move =
         cluster
@@ -426,7 +431,7 @@ public final class ClusterOverview {
         cluster.flatMap(it -> new Homes(it.facts()).of(record)),
         Optional.empty(),
         Optional.of(record.guest().memory()).filter(it -> it > 0),
-        Optional.of(record.run().since().truncatedTo(ChronoUnit.SECONDS)).filter(_ -> seemsToRun),
+        Optional.of(record.run().since().truncatedTo(ChronoUnit.SECONDS)).filter(_ -> isKnownToRun),
         scheduler
             .decidedBy()
             .map(it -> it.facts().policyOf(record).rules())
@@ -468,9 +473,12 @@ public final class ClusterOverview {
     FailoverFacts facts = cluster.facts();
     List<String> away = inMaintenance(cluster);
     for (Offer host : facts.liveOffers()) {
-      host.bulletin().alarms().problemsOf(host.host()).stream()
-          .filter(it -> isOfOtherHost(host) && it.severity() != Problem.Severity.NOTICE)
-          .forEach(report::addProblem);
+      // A dead host has left its problems on the storage, so they count only after a heartbeat.
+      if (isOfOtherHost(host) && cluster.hosts().liveness(host.member()) == Liveness.ALIVE) {
+        host.bulletin().alarms().problemsOf(host.host()).stream()
+            .filter(it -> it.severity() != Problem.Severity.NOTICE)
+            .forEach(report::addProblem);
+      }
       for (String link : host.verdicts().deadLinks()) {
         report.addProblem(
             ProblemKind.NO_CARRIER

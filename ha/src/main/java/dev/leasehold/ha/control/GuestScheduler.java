@@ -135,8 +135,14 @@ public final class GuestScheduler {
    * A guest that has a record, with the last decision about it.
    *
    * @param hasProcess whether the guest has a process on this host
+   * @param isStarting whether libvirt is still setting that process up
    */
-  public record Status(GuestRecord record, Decision decision, boolean hasHa, boolean hasProcess) {
+  public record Status(
+      GuestRecord record,
+      Decision decision,
+      boolean hasHa,
+      boolean hasProcess,
+      boolean isStarting) {
     /** The time that another host gets to start a guest that was stopped for maintenance. */
     private static final Duration PLANNED_START = Duration.ofMinutes(5);
 
@@ -607,7 +613,9 @@ public final class GuestScheduler {
         GuestRecord record = shown.get().record();
         boolean hasHa =
             snapshot.filter(it -> it.hasHa(record.uuid(), record.guest().autostart())).isPresent();
-        all.add(new Status(record, shown.get().decision(), hasHa, guest.hasProcess()));
+        Optional<GuestProcess> process = guest.process();
+        boolean isStarting = process.filter(GuestProcess::isStarting).isPresent();
+        all.add(new Status(record, shown.get().decision(), hasHa, process.isPresent(), isStarting));
       }
     }
     return all;

@@ -20,7 +20,7 @@ class GuestDownTest {
   private static final Duration REBOOT_WAIT = Duration.ofMinutes(5);
 
   private static boolean isDown(GuestState state, GuestReason reason, boolean hasHa) {
-    return new GuestScheduler.Status(WEB, Decision.of(state, reason), hasHa, false)
+    return new GuestScheduler.Status(WEB, Decision.of(state, reason), hasHa, false, false)
         .isDown(0, REBOOT_WAIT);
   }
 
@@ -28,7 +28,8 @@ class GuestDownTest {
     GuestRecord lost = WEB.ended(end);
     Downtime time =
         new Downtime(Optional.of(lost), 0, 0, Optional.empty(), Optional.empty(), false);
-    return new GuestScheduler.Status(lost, Decision.of(state, reason).during(time), true, false)
+    return new GuestScheduler.Status(
+            lost, Decision.of(state, reason).during(time), true, false, false)
         .isDown(Duration.ofMinutes(minutes).toNanos(), REBOOT_WAIT);
   }
 

@@ -92,7 +92,11 @@ class FailoverSeedsTest {
     "2836, a guest is recorded a moment before its CPUs start",
     "3164, a host that cannot renew has an old finding about another host",
     "3310, a restart hangs while another host runs the guest",
-    "3719, the record of a dead host lands while the reading of the cluster hangs"
+    "3719, the record of a dead host lands while the reading of the cluster hangs",
+    "6098, a group is split, and a plan in the middle of its failover lists its guests otherwise",
+    "6401, a host that has just booted reads the problems that a dead host has published",
+    "6546, a start hangs after its run has been recorded",
+    "7133, a start fails, and the earlier record cannot be put back"
   })
   void seedsThatOnceMadeAFalseStatement(long seed, String story) {
     assertThat(FailoverRun.play(seed, false).violation()).as(story).isEmpty();
