@@ -3,9 +3,28 @@
 #     ansible-playbook -i INVENTORY patch-hosts.yml
 #
 # The inventory must list the hosts in the group "kvm".
-# The first failure ends the play, and its host may stay drained. Remove the cause, run
+# The first failure ends the playbook, and its host may stay drained. Remove the cause, run
 # "leasehold drain HOST --end --bring-back", and start again.
-- hosts: kvm
+# On Fedora and RHEL, replace the commands of apt-get by those of dnf.
+
+# Leasehold is upgraded under running guests. It comes first, because guests may be unable to migrate between two of its versions.
+- name: Upgrade Leasehold
+  hosts: kvm
+  become: true
+  gather_facts: false
+  serial: 1
+  any_errors_fatal: true
+  tasks:
+    - name: Fetch the lists of packages
+      ansible.builtin.command: apt-get update --error-on=any
+
+    - name: Upgrade the packages of Leasehold
+      ansible.builtin.command: apt-get -y install --only-upgrade leasehold
+      environment:
+        DEBIAN_FRONTEND: noninteractive
+
+- name: Patch each host in a drain
+  hosts: kvm
   become: true
   gather_facts: false
   serial: 1
@@ -14,10 +33,6 @@
     report: "{{ (status.stdout | default('{}', true) | from_json).report | default({}, true) }}"
     problems: "{{ report.problems | default([]) | map(attribute='kind') | list }}"
   tasks:
-    # The next task would retry for ten minutes on a host that Ansible cannot use.
-    - name: Reach the host
-      ansible.builtin.ping:
-
     - name: Wait until any one host may fail
       ansible.builtin.command: leasehold status --json
       register: status
@@ -32,11 +47,7 @@
     - name: Drain the host
       ansible.builtin.command: leasehold drain --yes
 
-    - name: Fetch the lists of packages
-      ansible.builtin.command: apt-get update --error-on=any
-
-    # On Fedora and RHEL, replace both commands of apt-get by "dnf -y upgrade".
-    - name: Upgrade the packages
+    - name: Upgrade all other packages
       ansible.builtin.command: apt-get -y -o Dpkg::Options::=--force-confold dist-upgrade
       environment:
         DEBIAN_FRONTEND: noninteractive

@@ -16,15 +16,25 @@ printf '%s\n' '[Service]' BindReadOnlyPaths=/run/boot-id:/proc/sys/kernel/random
 systemctl enable boot-id.service
 systemctl add-wants sockets.target libvirt-proxy.socket
 
-# The host's only repository has a newer version of one package. Its upgrade notes which guests run on the host.
+# The host's only repository has newer versions of Leasehold and of one other package. Each upgrade notes which guests run on the host.
 mkdir -p /srv/patches/source/DEBIAN; cd /srv/patches
+note_in_diary() { # TEXT: prints a line for a postinst
+  echo "echo \"\$(hostname) $1 with guests:\" \$(virsh list --name 2>&1) >>/mnt/share/diary"
+}
+list() { # DIRECTORY DEB: adds a package to the repository
+  printf '%s\n' "Filename: ./$2" "Size: $(stat -c %s "$2")" "SHA256: $(sha256sum "$2" | cut -d ' ' -f 1)" '' | cat "$1/DEBIAN/control" - >>Packages
+}
+dpkg-deb --raw-extract /mnt/share/leasehold_*.deb leasehold
+sed -i 's/^Version: .*/&+1/' leasehold/DEBIAN/control
+sed -i "1a $(note_in_diary 'gets a new Leasehold')" leasehold/DEBIAN/postinst
+dpkg-deb -Znone --build leasehold leasehold.deb
+list leasehold leasehold.deb
 build() {
   printf '%s\n' 'Package: patched' "Version: $1" 'Architecture: all' 'Maintainer: nobody' 'Description: a test' >source/DEBIAN/control
   dpkg-deb --build source patched.deb
 }
 build 1; dpkg -i patched.deb
-printf '%s\n' '#!/bin/sh' 'echo "$(hostname) is upgraded with guests:" $(virsh list --name 2>&1) >>/mnt/share/diary' | install /dev/stdin source/DEBIAN/postinst
+printf '%s\n' '#!/bin/sh' "$(note_in_diary 'is upgraded')" | install /dev/stdin source/DEBIAN/postinst
 build 2
-printf '%s\n' 'Filename: ./patched.deb' "Size: $(stat -c %s patched.deb)" "SHA256: $(sha256sum patched.deb | cut -d ' ' -f 1)" |
-  cat source/DEBIAN/control - >Packages
+list source patched.deb
 echo 'deb [trusted=yes] file:/srv/patches ./' >/etc/apt/sources.list

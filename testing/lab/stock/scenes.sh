@@ -645,6 +645,15 @@ upgrade_host() { # HOST
   [ "$(daemon_pid "$1")" != "$former" ] || fail "$1 still runs the daemon of the previous version"
 }
 
+# The two versions cannot log in to each other with the keys of Leasehold. Only the lab's hosts have other keys, those of root.
+refuses_return_without_keys_of_root() {
+  on_both 'mv .ssh/id_ed25519 .ssh/hidden'
+  ! on kvm1 leasehold drain --end --bring-back || fail 'guests have come back without a login'
+  prints kvm1 'leasehold check' 'kvm2 has published no ssh keys for migrations; upgrade Leasehold there' || fail 'check does not advise the upgrade of kvm2'
+  on_both 'mv .ssh/hidden .ssh/id_ed25519'
+  runs kvm2 web1 && runs kvm2 vault || fail 'the refused return has disturbed a guest'
+}
+
 scene_upgrade() { # Both hosts have the previous version. kvm1 is upgraded in a drain, and kvm2 under its guest. Then kvm2 dies.
   stage_protected "$run/earlier"
   note "from $(dpkg-deb -f "$run"/earlier/leasehold_*.deb Version)"
@@ -655,6 +664,7 @@ scene_upgrade() { # Both hosts have the previous version. kvm1 is upgraded in a 
   skip_notifications # Only the notifications from the first upgrade on are judged.
 
   upgrade_host kvm1
+  refuses_return_without_keys_of_root
   on kvm1 leasehold drain --end --bring-back
   runs kvm1 web1 && runs kvm1 vault || fail 'the guests that the previous version has moved off kvm1 have not come back'
   [ "$(defined kvm2)" = db2 ] || fail "kvm2 defines $(defined kvm2)"

@@ -33,6 +33,8 @@ class PatchPlaybookRuns {
       db.write(kvm2);
       List<String> diary =
           List.of(
+              "kvm1 gets a new Leasehold with guests: web",
+              "kvm2 gets a new Leasehold with guests: db",
               "kvm1 is upgraded with guests:",
               "kvm1 boots",
               "kvm2 is upgraded with guests:",
@@ -49,12 +51,21 @@ class PatchPlaybookRuns {
       assertThat(kvm1.ok(boots.formatted("web")).strip()).as("2 starts, 1 incoming").isEqualTo("3");
       assertThat(kvm2.ok(boots.formatted("db")).strip()).as("2 starts, 1 incoming").isEqualTo("3");
 
-      kvm1.ok("echo 'deb [trusted=yes] file:/missing ./' >/etc/apt/sources.list");
+      kvm1.ok(
+          """
+          install /dev/stdin /usr/local/bin/apt-get <<'END'
+          #!/bin/sh
+          case "$*" in *dist-upgrade*) echo 'the disk is full' >&2; exit 100 ;; esac
+          exec /usr/bin/apt-get "$@"
+          END
+          """);
 
       Tool.Result failed = play(hosts);
 
       assertThat(failed.code()).as(failed.out()).isNotZero();
-      assertThat(failed.out()).contains("/missing").doesNotContain("[kvm2]");
+      assertThat(failed.out().substring(failed.out().indexOf("Patch each host")))
+          .contains("the disk is full")
+          .doesNotContain("[kvm2]");
       assertThat(diaryOf(hosts)).isEqualTo(diary);
       web.write(kvm2);
       web.destroyAndCheckImage(kvm2);
