@@ -474,7 +474,7 @@ public final class ClusterOverview {
     List<String> away = inMaintenance(cluster);
     for (Offer host : facts.liveOffers()) {
       // A dead host has left its problems on the storage, so they count only after a heartbeat.
-      if (isOfOtherHost(host) && cluster.hosts().liveness(host.member()) == Liveness.ALIVE) {
+      if (isOfOtherHost(host) && ports.cluster().lastHeartbeat(host.member()).isPresent()) {
         host.bulletin().alarms().problemsOf(host.host()).stream()
             .filter(it -> it.severity() != Problem.Severity.NOTICE)
             .forEach(report::addProblem);
