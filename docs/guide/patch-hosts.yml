@@ -22,6 +22,17 @@
       ansible.builtin.command: apt-get -y install --only-upgrade leasehold
       environment:
         DEBIAN_FRONTEND: noninteractive
+      register: upgrade
+      # The package is installed even if its daemon has not taken over.
+      failed_when: upgrade.rc != 0 or (upgrade.stdout + upgrade.stderr) is search('RUNS ON|STILL WAITS|DOES NOT START')
+
+    - name: Wait until the new daemon protects the guests
+      ansible.builtin.command: leasehold status
+      register: protection
+      until: protection.rc == 0
+      retries: 24
+      delay: 5
+      changed_when: false
 
 - name: Patch each host in a drain
   hosts: kvm
