@@ -50,7 +50,7 @@ public record MoveCause(Code code, List<String> details, Optional<MoveCause> nex
     NO_CARRIER(
         "%s has no carrier on %s; to move the guest there all the same: leasehold migrate %s %2$s"),
     GUEST_LOST_THERE(
-        "a moved guest has died or not started on %s; to move this guest there all the same:"
+        "a moved guest is not known to run on %s; to move this guest there all the same:"
             + " leasehold migrate %s %1$s"),
 
     // ---- against a live migration ----

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 
 /**
@@ -90,9 +91,18 @@ public final class GuestLedger {
     return record.equals(listed);
   }
 
-  private void remember(Optional<GuestRecord> stored) {
+  /**
+   * Remembers the record that a read or a write has shown to be on the storage.
+   *
+   * @param isOvertaken whether the known record may be newer; it is then kept
+   */
+  private void remember(
+      Optional<GuestRecord> stored, Predicate<Optional<GuestRecord>> isOvertaken) {
     boolean isNews;
     synchronized (this) {
+      if (isOvertaken.test(record)) {
+        return;
+      }
       isNews = !record.equals(stored);
       record = stored;
       readAt = Optional.of(ports.nanos());
@@ -102,10 +112,16 @@ public final class GuestLedger {
     }
   }
 
+  /** A slow read must not bring back a record that was replaced while that read was under way. */
+  private void rememberRead(Optional<GuestRecord> stored, Optional<GuestRecord> knownBefore) {
+    remember(stored, known -> !known.equals(knownBefore) && !known.equals(stored));
+  }
+
   /** Reads the record from the storage; empty if it is missing or refused. */
   public Optional<GuestRecord> read() throws IOException {
+    Optional<GuestRecord> before = record();
     Optional<GuestRecord> stored = ports.store().record(uuid);
-    remember(stored);
+    rememberRead(stored, before);
     return stored;
   }
 
@@ -128,9 +144,10 @@ public final class GuestLedger {
    * @throws IOException also if only the archive is damaged
    */
   public Optional<RecordWithArchive> readKept() throws IOException {
+    Optional<GuestRecord> before = record();
     Optional<RecordWithArchive> kept = ports.store().kept(uuid);
     if (kept.isPresent()) {
-      remember(kept.map(RecordWithArchive::record));
+      rememberRead(kept.map(RecordWithArchive::record), before);
     } else if (read().isPresent()) {
       throw new DamagedRecordException(GuestArchive.DAMAGED);
     }
@@ -161,7 +178,7 @@ public final class GuestLedger {
 
   private boolean rememberIf(boolean isWritten, GuestRecord next) {
     if (isWritten) {
-      remember(Optional.of(next));
+      remember(Optional.of(next), _ -> false);
     }
     return isWritten;
   }
