@@ -235,11 +235,14 @@ public final class Messenger {
     if (end == GuestRecord.End.CRASHED || openMessages.contains(ofGuest)) {
       return ofGuest;
     }
+    String ofHost = Incidents.ofHost(formerHost);
+    // The message that a host is back also ends the loss of its storage, and tells of its restarts.
+    if (openMessages.contains(ofHost)) {
+      return ofHost;
+    }
     boolean isAfterOutage =
         formerHost.equals(ownName()) && openMessages.contains(Incidents.STORAGE);
-    return isAfterOutage || end == GuestRecord.End.STORE_LOST
-        ? Incidents.STORAGE
-        : Incidents.ofHost(formerHost);
+    return isAfterOutage || end == GuestRecord.End.STORE_LOST ? Incidents.STORAGE : ofHost;
   }
 
   /** Takes the report of a poll, after {@link ProblemTracker#update}, and sends what is due. */
