@@ -20,6 +20,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.lease.Clock;
+import java.io.IOException;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
