@@ -25,6 +25,7 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Which record the ledger keeps when a read of the storage overlaps with a listing. */
@@ -32,10 +33,14 @@ class GuestLedgerTest {
   private static final GuestRecord AT_SOURCE = SampleRecords.of("web");
   private static final GuestRecord ARRIVED = SampleRecords.on(2, true, AT_SOURCE);
 
-  private final GuestLedger ledger =
-      new GuestLedger(AT_SOURCE.uuid(), GuestNote.NONE, ports(), () -> {});
+  private GuestLedger ledger;
   private GuestRecord stored = AT_SOURCE;
   private Runnable duringRead = () -> {};
+
+  @BeforeEach
+  void createLedger() throws Exception {
+    ledger = new GuestLedger(AT_SOURCE.uuid(), GuestNote.NONE, ports(), () -> {});
+  }
 
   @Test
   void aSlowReadDoesNotBringBackARecordThatWasReplacedMeanwhile() throws IOException {
@@ -58,7 +63,7 @@ class GuestLedgerTest {
     assertThat(ledger.record()).contains(ARRIVED);
   }
 
-  private Ports ports() {
+  private Ports ports() throws Exception {
     InvocationHandler unused =
         (_, method, _) -> {
           throw new AssertionError(method);
