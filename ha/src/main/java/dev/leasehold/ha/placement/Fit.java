@@ -30,16 +30,18 @@ public sealed interface Fit {
    *
    * @param doubt why the host's libvirt may refuse the guest
    * @param deadLink a bridge or an interface of the guest that has no carrier there
+   * @param strands whether the guest takes the memory of guests that may go to no other host
    * @param breach the rule that the guest breaks there, which is never a strict one
    * @param rivals how many guests the host has from which the guest is to stay apart
    * @param isFlapping whether the host has died more than once within an hour
-   * @param crowdsOut whether the guest takes the memory of guests that are to follow their group,
-   *     or that may go to no other host
+   * @param crowdsOut whether the guest takes memory that the host needs for guests that are to
+   *     follow their group, or that may go to no other host
    * @param ejects whether the host would start the guest without one of its CDs
    */
   record Fits(
       Optional<FailoverObstacle> doubt,
       Optional<String> deadLink,
+      boolean strands,
       Optional<Breach> breach,
       int rivals,
       boolean isFlapping,
@@ -50,6 +52,7 @@ public sealed interface Fit {
     static final Comparator<Fits> BEST_FIRST =
         Comparator.comparing((Fits it) -> it.doubt().isPresent())
             .thenComparing(it -> it.deadLink().isPresent())
+            .thenComparing(Fits::strands)
             .thenComparing(it -> it.breach().isPresent())
             .thenComparingInt(Fits::rivals)
             .thenComparing(Fits::isFlapping)

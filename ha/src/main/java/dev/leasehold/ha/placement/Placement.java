@@ -315,9 +315,11 @@ public final class Placement {
         return new Fit.OnlyCold(notLive.get());
       }
       long others = expected.getOrDefault(offer.machine(), 0L) + host.awaited;
+      long spare = host.room.memory() - host.awaited;
       return new Fit.Fits(
           guest.record().flatMap(found::doubt),
           guest.record().flatMap(found::deadLink),
+          host.awaited > 0 && spare >= 0 && guest.memory() > spare,
           breach,
           book.rivalsOn(offer.machine(), guest).size(),
           deathsOf(offer.machine()).size() > 1,
