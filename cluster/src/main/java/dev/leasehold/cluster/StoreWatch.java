@@ -42,6 +42,9 @@ public final class StoreWatch {
   /** When the disks of unresponsive hosts become free, by the boot-time clock. */
   private final RecentMembers<Long> freeAt = new RecentMembers<>();
 
+  /** When each host was last found dead, by the boot-time clock. */
+  private final RecentMembers<Long> foundDeadAt = new RecentMembers<>();
+
   private volatile Optional<Long> doubtsUntil = Optional.empty();
 
   /**
@@ -121,6 +124,9 @@ public final class StoreWatch {
         if (host.hostId() != me.get().hostId()) {
           Member member = host.member();
           Liveness liveness = liveness(member, host);
+          if (liveness == Liveness.DEAD) {
+            foundDeadAt.put(member, clock.bootNanos());
+          }
           // No lease can be acquired on split storage, so no failover is to begin.
           boolean waits = host.respite().isSplit() && liveness.hasMissedRenewal();
           all.put(member, waits ? Liveness.UNRESPONSIVE : liveness);
@@ -208,6 +214,15 @@ public final class StoreWatch {
       // This host may have lost the storage, which says nothing about the other host.
       return byLastRenewal;
     }
+  }
+
+  /**
+   * Whether a host was found dead so recently that its present heartbeat proves nothing. That may
+   * be a single renewal that has hung since before its death.
+   */
+  public boolean wasJustFoundDead(Member host) {
+    long pause = Timing.maxPause(ioTimeout).toNanos();
+    return foundDeadAt.find(host).filter(at -> clock.bootNanos() - at < pause).isPresent();
   }
 
   /** Returns when a host was last known to be alive; empty if it never was. */

@@ -446,6 +446,7 @@ public final class ClusterOverview {
   private boolean provesStates(ClusterSnapshot cluster) {
     MembershipView hosts = cluster.hosts();
     Set<Member> live = new HashSet<>(ports.cluster().liveMembers());
+    live.removeIf(ports.cluster()::wasJustFoundDead);
     live.add(hosts.me());
     return ports.clock().bootNanos() - cluster.readAt() <= RECENT.toNanos()
         && cluster.facts().records().stream()

@@ -84,6 +84,11 @@ class FailoverSeedsTest {
     assertThat(FailoverRun.play(9826, false).violation()).isEmpty();
   }
 
+  @Test
+  void aGuestStaysDownAfterACommandWithoutANoteHasOvertakenItsRestart() {
+    assertThat(FailoverRun.play(9503, false).violation()).isEmpty();
+  }
+
   @ParameterizedTest(name = "{1}")
   @CsvSource({
     "1711, the record of a failed restart cannot be put back",
@@ -96,7 +101,9 @@ class FailoverSeedsTest {
     "6098, a group is split, and a plan in the middle of its failover lists its guests otherwise",
     "6401, a host that has just booted reads the problems that a dead host has published",
     "6546, a start hangs after its run has been recorded",
-    "7133, a start fails, and the earlier record cannot be put back"
+    "7133, a start fails, and the earlier record cannot be put back",
+    "9781, a renewal lands after its host was found dead",
+    "9893, a guest follows its group into the memory of a guest that may go to no other host"
   })
   void seedsThatOnceMadeAFalseStatement(long seed, String story) {
     assertThat(FailoverRun.play(seed, false).violation()).as(story).isEmpty();

@@ -28,6 +28,9 @@ final class HeadlineCheck {
    */
   private long interruptedAt = Long.MIN_VALUE / 2;
 
+  /** When this daemon was last found outside the lockspace. */
+  private long outsideAt;
+
   HeadlineCheck(World world, SimDaemon daemon) {
     this.world = world;
     this.daemon = daemon;
@@ -54,6 +57,9 @@ final class HeadlineCheck {
       interruptedAt = now;
     }
     checkedAt = now;
+    if (daemon.watch().member().isEmpty()) {
+      outsideAt = now;
+    }
     Timing timing = world.settings().timing();
     if (now - interruptedAt <= Timing.maxPause(timing.ioTimeout()).toNanos()) {
       return;
@@ -69,7 +75,8 @@ final class HeadlineCheck {
                 it.nanosWithoutWrite() > limit(timing).toNanos()
                     && !it.isLeftStopped()
                     && !it.isJustRecorded(daemon.host())
-                    && isKnowable(it))
+                    && isKnowable(it)
+                    && !seemsAlive(it))
             .findFirst();
     if (overdue.isEmpty()) {
       return;
@@ -88,6 +95,19 @@ final class HeadlineCheck {
                       overdue.get(),
                       overdue.get().nanosWithoutWrite() / World.SECOND));
     }
+  }
+
+  /**
+   * Whether a renewal of the guest's host has hung, and has landed while this host was joining or
+   * just after that. This host has then read the same as it would of a healthy host.
+   */
+  private boolean seemsAlive(Vm guest) {
+    long since = world.scheduler().now() - limit(world.settings().timing()).toNanos();
+    return outsideAt >= since
+        && guest
+            .lastRun()
+            .filter(it -> world.messages().hasOnlyLateRenewal(it.host(), since))
+            .isPresent();
   }
 
   /** Only its record tells the other hosts that a guest has ended on a live host. */

@@ -117,6 +117,20 @@ final class MessageCheck {
     }
   }
 
+  /**
+   * Whether a host's delta lease has changed since a time, although none of its renewals has
+   * succeeded.
+   */
+  boolean hasOnlyLateRenewal(FailoverHost host, long since) {
+    return renewalsOf(host).ceiling(since) == null && hasHeartbeat(host, since);
+  }
+
+  private boolean hasHeartbeat(FailoverHost host, long since) {
+    return heartbeats.entrySet().stream()
+        .anyMatch(
+            it -> it.getKey().hostId() == host.hostId() && it.getValue().ceilingKey(since) != null);
+  }
+
   private NavigableMap<Long, Long> heartbeatsOf(Member member) {
     return heartbeats.computeIfAbsent(member, _ -> new TreeMap<>());
   }
@@ -275,12 +289,7 @@ final class MessageCheck {
     }
     for (FailoverHost host : world.hosts()) {
       if (message.text().startsWith(host + " is back")) {
-        boolean hasLanded =
-            !host.equals(speaker)
-                && heartbeats.entrySet().stream()
-                    .anyMatch(it ->
-                        it.getKey().hostId() == host.hostId()
-                            && it.getValue().ceilingKey(lately()) != null);
+        boolean hasLanded = !host.equals(speaker) && hasHeartbeat(host, lately());
         require(
             hasLanded || renewalsOf(host).ceiling(lately()) != null,
             "false-end",
