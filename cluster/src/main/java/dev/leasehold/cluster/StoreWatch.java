@@ -9,8 +9,12 @@ import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceOnDisk;
 import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.ErrorCode;
@@ -25,6 +29,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
 
 /**
  * Says what the engine knows of the hosts and the leases of the lease store. It does all I/O
@@ -107,6 +114,24 @@ public final class StoreWatch {
   /** Returns the leases that the processes of this host hold or wait for. Does not block. */
   public List<LeaseSnapshot> ownLeases() {
     return manager.leases().snapshot().leases();
+  }
+
+  /**
+   * Returns the names of the exclusive leases that this host holds for a command, or for another
+   * guest than the given one. Does not block.
+   */
+  public Set<String> leasesOfOtherHolders(UUID guest) {
+    ResourceSnapshot now = manager.leases().snapshot();
+    Set<HolderId> others =
+        now.holders().stream()
+            .filter(it -> !it.label().guestUuid().equals(Optional.of(guest)))
+            .map(HolderSnapshot::id)
+            .collect(Collectors.toSet());
+    return now.leases().stream()
+        .filter(it -> it.mode() == HoldMode.EXCLUSIVE && it.granted())
+        .filter(it -> it.holders().stream().anyMatch(share -> others.contains(share.holder())))
+        .map(it -> it.where().id().resource().toString())
+        .collect(Collectors.toSet());
   }
 
   /**

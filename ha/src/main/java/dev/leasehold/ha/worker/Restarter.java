@@ -29,7 +29,6 @@ import dev.leasehold.ha.rules.FirmwareRules;
 import dev.leasehold.ha.rules.LeaseEvidence;
 import dev.leasehold.ha.rules.RecordedLeases;
 import dev.leasehold.ha.rules.StartPurpose;
-import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.libvirt.client.LibvirtException;
@@ -164,34 +163,16 @@ public final class Restarter {
               .map(it -> left.with(machine, it.written()))
               .orElse(left);
       if (after.coversAll(begun)) {
-        List<RecordedLease> versions =
-            isAnyHeldWithoutNote(after.untouched()) ? begun.leases() : after.untouched();
+        // A command may have got a disk ahead of the restart, and have failed to write its note.
+        Set<String> taken = ports.cluster().leasesOfOtherHolders(lost.uuid());
+        boolean wasOvertaken = begun.leases().stream().anyMatch(it -> taken.contains(it.name()));
+        List<RecordedLease> versions = wasOvertaken ? begun.leases() : after.untouched();
         GuestRecord failed =
             begun.with(leftovers).attempted(versions, lost.restarts(), Optional.empty());
         boolean _ = ledger.replace(begun, failed);
       }
       return new StartResult.Failed(messageOf(e));
     }
-  }
-
-  /**
-   * Whether a process of this host holds one of these versions, and no holder note says which. A
-   * command may then have got the disk ahead of the restart, and have failed to write its note.
-   */
-  private boolean isAnyHeldWithoutNote(List<RecordedLease> versions) throws IOException {
-    List<String> held =
-        ports.cluster().ownLeases().stream()
-            .filter(it -> it.mode() == HoldMode.EXCLUSIVE && it.granted())
-            .map(it -> it.where().id().resource().toString())
-            .toList();
-    for (RecordedLease lease : versions) {
-      if (held.contains(lease.name())
-          && ports.cluster().notes(lease.name()).stream()
-              .noneMatch(it -> it.lver() == lease.lver())) {
-        return true;
-      }
-    }
-    return false;
   }
 
   /**
