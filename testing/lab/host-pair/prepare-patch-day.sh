@@ -11,6 +11,7 @@ systemctl restart leasehold
 cd /etc/systemd/system
 printf '%s\n' '[Unit]' DefaultDependencies=no Before=sysinit.target '[Install]' WantedBy=sysinit.target '[Service]' Type=oneshot RemainAfterExit=yes \
   "ExecStart=sh -c 'cat /proc/sys/kernel/random/uuid >/run/boot-id && mount --bind /run/boot-id /proc/sys/kernel/random/boot_id'" >boot-id.service
+cat /proc/sys/kernel/random/boot_id >/run/boot-id # The upgrade restarts the daemon before the first reboot.
 mkdir -p leasehold.service.d
 printf '%s\n' '[Service]' BindReadOnlyPaths=/run/boot-id:/proc/sys/kernel/random/boot_id >leasehold.service.d/boot-id.conf
 systemctl enable boot-id.service
