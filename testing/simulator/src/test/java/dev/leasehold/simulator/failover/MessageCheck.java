@@ -349,11 +349,15 @@ final class MessageCheck {
             restart);
       }
     }
+    // A renewal that has hung may land after the restarting host's last read of the lockspace.
+    long lastRead = at - 2 * io();
     restart
         .silence()
-        .ifPresent(it ->
+        .map(it -> at - it.toNanos())
+        .ifPresent(told ->
             require(
-                isLastHeartbeat(at - it.toNanos(), restart.lost(), at, host),
+                isLastHeartbeat(told, restart.lost(), at, host)
+                    || isLastHeartbeat(told, restart.lost(), lastRead, host),
                 "false-restart",
                 speaker,
                 restart));
