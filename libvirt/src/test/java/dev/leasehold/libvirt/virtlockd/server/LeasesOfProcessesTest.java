@@ -44,6 +44,7 @@ import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -389,6 +390,9 @@ class LeasesOfProcessesTest {
     Path memory =
         Files.writeString(
             directory.resolve("repaired.save"), "LibvirtQemudSave" + saved.guest().uuid());
+    // The kernel's time of a file lags by up to one tick, and this guest has run for less than
+    // that.
+    Files.setLastModifiedTime(memory, FileTime.from(Instant.now()));
     long savedAt = Instant.now().getEpochSecond();
     Qemu fresh = new Qemu(one, "repaired", one.qemuRestoring("repaired", memory));
     assertThat(fresh.is(STARTING, disk).exec()).isEqualTo(GRANTED);
