@@ -23,7 +23,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class BackingFilesTest {
-  private static final BackingFiles RULE = new BackingFiles(new SymbolicLinks(Path.of("/proc")));
+  /** The rule sees no mounts, because a /tmp with a mount of its own would count as one share. */
+  private static final BackingFiles RULE =
+      new BackingFiles(new SymbolicLinks(Path.of("/proc"), new DiskFacts(Path.of("/nonexistent"))));
 
   private static byte[] withChain(String chain) {
     return ("<domain type='kvm'><name>g</name><uuid>00000000-0000-4000-8000-000000000001</uuid>"
