@@ -12,6 +12,8 @@
   <description>Whole clusters on one thread.</description>
 
   <properties>
+    <!-- These tests compute for minutes, so the optimizing compiler pays for its work. -->
+    <test.compiler/>
     <!-- One task at a time has the baton: a second carrier thread only makes handing it over slower. -->
     <test.jvmArgs>-Djdk.virtualThreadScheduler.parallelism=1 -Djdk.virtualThreadScheduler.maxPoolSize=1</test.jvmArgs>
   </properties>
