@@ -206,9 +206,11 @@ class Incident:
         # The host polls before it starts a guest, and starts one after the other.
         for guest in names(GUEST, match["guests"]) & self.lost:
             first = self.outages[guest].first
+            # Another host than the sender may have read the last heartbeat up to one interval sooner.
+            early = 2 if first.host == message.host else 2 + self.renewal
             if guest not in WITH_HA:
                 yield f"{guest} has no HA"
-            elif not -2 <= first.time - stated_time(message, match) <= self.renewal + START:
+            elif not -early <= first.time - stated_time(message, match) <= self.renewal + START:
                 yield f"{guest} began to write at {clock(first.time)}"
 
     def will_not_restart(self, message, match):
