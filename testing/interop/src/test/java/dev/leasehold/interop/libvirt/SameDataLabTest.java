@@ -27,6 +27,15 @@ import org.junit.jupiter.api.TestMethodOrder;
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class SameDataLabTest {
 
+  /** A shell command that succeeds if the host's daemon holds a lease. */
+  private static final String HAS_LEASE = "sanlock client status | grep -q ^r";
+
+  /** Breaks the connection of a migration without a wait. */
+  private static final String AT_ONCE = "true";
+
+  /** Breaks the connection of a migration once its source has left the lease to the destination. */
+  private static final String AFTER_HANDOVER = "while " + HAS_LEASE + "; do sleep 0.1; done";
+
   private OrdinaryDay day;
   private LibvirtLab lab;
 
@@ -135,36 +144,55 @@ class SameDataLabTest {
     String _ = day.guest("cut");
     lab.virsh("b", "undefine", "cut").succeeded(); // It has another UUID there.
     day.start("a", "cut");
-    lab.virsh("a", "suspend", "cut").succeeded();
-    assertThat(lab.leasehold("a", "guests", "cut", "--end-copy").failed().output())
-        .contains("this is no old copy");
-    lab.virsh("a", "resume", "cut").succeeded();
-
-    migrateWithoutAnswer("a", "b", "cut");
+    migrateWithoutAnswer("a", "b", AT_ONCE);
     lab.awaitLog("a", "the stale copy of guest cut");
     day.awaitWrites("b", "cut");
 
     // A guest that arrives suspended has not run, so only a person ends its source.
     lab.virsh("b", "suspend", "cut").succeeded();
-    migrateWithoutAnswer("b", "a", "cut");
-    lab.leasehold("b", "guests", "cut", "--end-copy").succeeded();
-    assertThat(lab.virsh("b", "list", "--name").output()).doesNotContain("cut");
-    lab.virsh("a", "resume", "cut").succeeded();
-    day.awaitWrites("a", "cut");
+    migrateWithoutAnswer("b", "a", AFTER_HANDOVER);
+    endCopyAndResume("b", "a");
+
+    // libvirt does not call the daemon of a suspended source. If that daemon misses the migration,
+    // the source keeps its lease, and the copy is the process on the destination.
+    lab.virsh("a", "suspend", "cut").succeeded();
+    day.killDaemon("a");
+    migrateWithoutAnswer("a", "b", AT_ONCE);
+    day.startDaemon("a");
+    lab.await("a", "the lease of guest cut", () -> lab.on("a", "sh", "-c", HAS_LEASE).code() == 0);
+    assertThat(lab.leasehold("a", "guests", "cut", "--end-copy").failed().output())
+        .contains("this is no old copy");
+    assertThat(lab.virsh("b", "resume", "cut").failed().output()).contains("is in use");
+    endCopyAndResume("b", "a");
     assertThat(lab.leasehold("a", "guests", "cut", "--end-copy").failed().output())
         .contains("no guest with the name cut is paused");
   }
 
-  private void migrateWithoutAnswer(String from, String to, String guest) {
+  private void endCopyAndResume(String hostOfCopy, String hostOfGuest) {
+    lab.leasehold(hostOfCopy, "guests", "cut", "--end-copy").succeeded();
+    assertThat(lab.virsh(hostOfCopy, "list", "--name").output()).doesNotContain("cut");
+    lab.virsh(hostOfGuest, "resume", "cut").succeeded();
+    day.awaitWrites(hostOfGuest, "cut");
+  }
+
+  /**
+   * Migrates the guest "cut", and breaks the connection instead of passing on the destination's
+   * last answer. Both hosts then have a process of the guest.
+   *
+   * @param beforeBreak a shell command that the source runs while libvirt waits for that answer
+   */
+  private void migrateWithoutAnswer(String from, String to, String beforeBreak) {
     Path relay = Path.of(System.getProperty("leasehold.root"), "testing/lab/lose-answer");
     String script =
         """
-        printf '#!/bin/sh\\nLIBVIRT_SOCKET=%s exec perl %s\\n' >/run/relay && chmod 755 /run/relay &&
-        ! virsh migrate --live --unsafe %s 'qemu+ext:///system?command=/run/relay' \\
-          --migrateuri unix://%s/sockets/%s-%s
+        printf '#!/bin/sh\\nLIBVIRT_SOCKET=%s perl %s\\n%s\\n' >/run/relay && chmod 755 /run/relay &&
+        ! virsh migrate --live --unsafe cut 'qemu+ext:///system?command=/run/relay' \\
+          --migrateuri unix://%s/sockets/cut-%s
         """;
     Path socket = lab.file(to, "/run/libvirt/libvirt-sock");
-    lab.sh(from, script.formatted(socket, relay, guest, lab.leases().getParent(), guest, to));
+    String error =
+        lab.sh(from, script.formatted(socket, relay, beforeBreak, lab.leases().getParent(), to));
+    assertThat(lab.virsh(to, "list", "--name").output()).as(error).contains("cut");
   }
 
   /** Its definition on the other host has the image from before the snapshot. */
