@@ -116,6 +116,9 @@ public record HostAbsent(String id, Absence host, List<Guest> guests, List<Probl
         select(GuestState.UNKNOWN).stream().filter(it -> !stayingDown().contains(it)).toList(),
         "is in an unknown state",
         "are in an unknown state");
+    if (has(ProblemKind.FENCE_FAILED)) {
+      text.add("the power fencing of " + host.name() + " has failed");
+    }
     return ProblemText.oneLine(text.toString());
   }
 
