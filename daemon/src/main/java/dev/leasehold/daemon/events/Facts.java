@@ -163,7 +163,7 @@ public final class Facts {
   static Map<String, Object> takeOver(TakeOver takeOver) {
     LostOwner from = takeOver.from();
     Map<String, Object> facts = lease(takeOver.lease());
-    String name = from.name().map(HostNames::displayName).orElse("");
+    String name = hostName(from).orElse("");
     facts.putAll(host(from.leader().ownerId(), from.leader().ownerGeneration(), name));
     facts.putAll(holder(takeOver.pid(), takeOver.label()));
     return facts;
@@ -173,19 +173,30 @@ public final class Facts {
   static String message(TakeOver takeOver) {
     LostOwner from = takeOver.from();
     String host =
-        from.name().map(name -> HostNames.displayName(name) + " ").orElse("")
+        hostName(from).map(name -> name + " ").orElse("")
             + "(host id "
             + from.leader().ownerId()
             + ")";
-    String end =
-        switch (from.end()) {
-          case DEAD -> "is down";
-          case LEFT -> "has left without releasing it";
-          case JOINED_ANEW -> "has rejoined since";
-        };
     String label = takeOver.label().describe();
     String us = (label.isEmpty() ? "" : label + ", ") + "pid " + takeOver.pid();
     return "%s taken from host %s, which %s, for %s"
-        .formatted(takeOver.lease().described(), host, end, us);
+        .formatted(takeOver.lease().described(), host, fate(from), us);
+  }
+
+  /** The name of a lease's former owner; empty if the mark of a fencing has replaced it. */
+  private static Optional<String> hostName(LostOwner owner) {
+    return owner.name().filter(it -> HostNames.fencer(it).isEmpty()).map(HostNames::displayName);
+  }
+
+  private static String fate(LostOwner owner) {
+    Optional<String> fencer = owner.name().flatMap(HostNames::fencer);
+    if (fencer.isPresent()) {
+      return "was confirmed as fenced on " + fencer.get();
+    }
+    return switch (owner.end()) {
+      case DEAD -> "is down";
+      case LEFT -> "has left without releasing it";
+      case JOINED_ANEW -> "has rejoined since";
+    };
   }
 }

@@ -420,6 +420,16 @@ class EventLogTest {
   }
 
   @Test
+  void theMarkOfAFencingIsNoHostNameInATakeOver() {
+    Optional<Name> mark = Optional.of(Name.of("fenced by kvm1"));
+    LostOwner fenced = new LostOwner(leader(), mark, LostOwner.End.LEFT);
+    events.leaseTakenOver(new TakeOver(lease(), fenced, 4242, HolderLabel.NONE));
+    assertThat(lines.getFirst())
+        .contains("taken from host (host id 2), which was confirmed as fenced on kvm1, for pid")
+        .doesNotContain(" host=");
+  }
+
+  @Test
   void anUnknownFormatNamesFileAndLease() {
     events.acquireEnded(
         REQUEST,
