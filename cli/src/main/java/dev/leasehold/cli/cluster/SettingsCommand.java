@@ -64,7 +64,7 @@ import tools.jackson.databind.node.ObjectNode;
     header = "show or change the settings that all hosts share",
     description =
         """
-        The settings io_timeout, watchdog_fire_timeout, lease_identity,
+        The settings io_timeout, watchdog_fire_timeout,
         restart_guests, reboot_wait, outage_tolerance, isolation_tolerance,
         restart_first, restart_wait, memory_overcommit, migration_stream and
         notify_mail are kept once, in the lease store, and override each host's
@@ -114,6 +114,10 @@ public final class SettingsCommand extends Subcommand implements Audited {
     List<String> operands = Stream.concat(givenKey.stream(), givenValue.stream()).toList();
     if (operands.size() == 1) {
       throw new UsageException("give a key and its value, or nothing");
+    }
+    if (operands.size() == 2 && operands.getFirst().equals(Key.RETIRED)) {
+      terminal.print(Key.RETIRED_NOTICE + ". Nothing was changed.\n");
+      return ExitCode.OK.number();
     }
     ConfigFiles files = configuration.read();
     LeaseholdConfig config = files.config();
@@ -354,9 +358,6 @@ public final class SettingsCommand extends Subcommand implements Audited {
     boolean hasLaggards = !wait.laggards(hosts).isEmpty();
     if (hasLaggards && (key == Key.RESTART_GUESTS || key == Key.NOTIFY_MAIL)) {
       text += "Each host needs the cluster key; \"leasehold key\" says whether it has it.\n";
-    }
-    if (hasLaggards && key == Key.LEASE_IDENTITY) {
-      text += "Until all hosts have it, one disk under two paths may go unnoticed.\n";
     }
     return text;
   }

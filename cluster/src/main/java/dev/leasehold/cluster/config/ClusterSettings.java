@@ -39,7 +39,6 @@ public record ClusterSettings(
       List.of(
           Key.IO_TIMEOUT,
           Key.WATCHDOG_FIRE_TIMEOUT,
-          Key.LEASE_IDENTITY,
           Key.RESTART_GUESTS,
           Key.REBOOT_WAIT,
           Key.OUTAGE_TOLERANCE,
@@ -100,7 +99,6 @@ public record ClusterSettings(
     Map<Key, String> all = new HashMap<>();
     all.put(Key.IO_TIMEOUT, Integer.toString(config.ioTimeout()));
     all.put(Key.WATCHDOG_FIRE_TIMEOUT, Integer.toString(config.watchdogFireTimeout()));
-    all.put(Key.LEASE_IDENTITY, config.leaseIdentity().name().toLowerCase(Locale.ROOT));
     all.put(Key.RESTART_GUESTS, config.restarts().guests().name().toLowerCase(Locale.ROOT));
     all.put(Key.REBOOT_WAIT, Long.toString(config.maintenance().rebootWait().toSeconds()));
     all.put(Key.OUTAGE_TOLERANCE, Long.toString(config.outages().tolerance().toSeconds()));

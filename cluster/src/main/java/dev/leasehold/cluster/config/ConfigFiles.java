@@ -238,6 +238,8 @@ public final class ConfigFiles {
             place + ": " + name + " is ignored: " + place(key.get()).orElse("") + " overrides it");
       } else if (key.isPresent()) {
         found.put(key.get(), new Found(place, setting.value()));
+      } else if (name.equals(Key.RETIRED)) {
+        remarks.add(place + ": " + Key.RETIRED_NOTICE + "; remove the line");
       } else if (!original) {
         throw new ConfException(place, unknown(name, false));
       } else if (name.equals(Key.OBSOLETE)) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.config;
 
-import dev.leasehold.cluster.naming.LeaseIdentity;
 import dev.leasehold.linux.Account;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -95,7 +94,6 @@ final class ConfigValues {
         set(Key.IO_TIMEOUT).orElse(DEFAULT_IO_TIMEOUT),
         account(Key.USER, name -> Account.ofUser(name).map(Account::uid)),
         account(Key.GROUP, name -> Account.group(name).stream().boxed().findFirst()),
-        LeaseIdentity.valueOf(enumName(Key.LEASE_IDENTITY, "path")),
         LostLeaseAction.valueOf(enumName(Key.LOST_LEASE_ACTION, "poweroff")),
         gracePeriod(fire),
         WatchdogChoice.valueOf(enumName(Key.WATCHDOG, "auto")),

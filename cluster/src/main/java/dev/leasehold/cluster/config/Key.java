@@ -19,7 +19,6 @@ public enum Key {
   IO_TIMEOUT(true, KeyType.whole(0, 255)),
   USER(true, KeyType.TEXT),
   GROUP(true, KeyType.TEXT),
-  LEASE_IDENTITY(false, KeyType.choice("path", "canonical", "device")),
   LOCAL_DIRECTORIES(false, KeyType.ABSOLUTE_PATH_WORDS),
   LOST_LEASE_ACTION(false, KeyType.choice("poweroff", "kill")),
   GRACE_PERIOD(false, KeyType.whole(0, 3600)),
@@ -52,6 +51,13 @@ public enum Key {
 
   /** An obsolete key that the Augeas lens for sanlock still has, and that the plugin ignores. */
   static final String OBSOLETE = "ignore_readonly_and_shared_disks";
+
+  /** A key that files and stores of version 0.7.0 may have. It is accepted, and has no effect. */
+  public static final String RETIRED = "lease_identity";
+
+  /** Tells somebody who still sets {@link #RETIRED} why it has no effect. */
+  public static final String RETIRED_NOTICE =
+      RETIRED + " is no longer needed: every disk gets the strongest identity that is safe for it";
 
   /** The keys that libvirt's plugin handles itself, with any daemon, from libvirt 12.8 on. */
   static final Set<String> OF_THE_PLUGIN = Set.of("check_disk_lease_owner");

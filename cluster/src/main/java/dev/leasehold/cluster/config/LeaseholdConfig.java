@@ -2,7 +2,6 @@
 package dev.leasehold.cluster.config;
 
 import dev.leasehold.cluster.naming.DiskFacts;
-import dev.leasehold.cluster.naming.LeaseIdentity;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.engine.resource.CreatePolicy;
 import dev.leasehold.lease.Timing;
@@ -28,7 +27,6 @@ import java.util.stream.Collectors;
  * @param ioTimeout seconds, 1 to 255
  * @param uid owner of new files, if set
  * @param gid group of new files, if set
- * @param leaseIdentity the rule that decides when two paths are the same disk
  * @param lostLeaseAction how a guest is ended when its leases are lost
  * @param gracePeriod seconds from the loss of the leases to SIGKILL, at most {@code
  *     watchdogFireTimeout}
@@ -59,7 +57,6 @@ public record LeaseholdConfig(
     int ioTimeout,
     OptionalInt uid,
     OptionalInt gid,
-    LeaseIdentity leaseIdentity,
     LostLeaseAction lostLeaseAction,
     int gracePeriod,
     WatchdogChoice watchdog,

@@ -3,6 +3,7 @@ package dev.leasehold.cluster.key;
 
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.Records;
 import java.io.IOException;
@@ -150,11 +151,27 @@ public record SealedSettings(Records records, Optional<ClusterKey> key) {
   public void restore(ClusterSettings settings) throws IOException {
     Fields fields =
         settings.withSerial(key.isEmpty() ? 0 : Math.max(1, settings.serial())).fields();
+    retiredValue().ifPresent(value -> fields.put(Key.RETIRED, value));
     if (key.isPresent()) {
       fields.putAll(KEY_ID, key.get().ids());
       fields.put(SEAL, HexFormat.of().formatHex(key.get().messageTags().of(sealedPart(fields))));
     }
     records.replace(ClusterSettings.RECORD, ClusterSettings.KIND.encode(fields));
+  }
+
+  /**
+   * Reads the value of {@link Key#RETIRED}, which a new record must keep: without it, hosts of
+   * version 0.7.0 would stop taking the second lease of each disk.
+   */
+  private Optional<String> retiredValue() throws IOException {
+    try {
+      return read(records)
+          .filter(record -> key.isEmpty() || isAuthentic(record, key.get()))
+          .flatMap(record -> record.find(Key.RETIRED))
+          .filter(List.of("path", "canonical", "device")::contains);
+    } catch (DamagedRecordException e) {
+      return Optional.empty();
+    }
   }
 
   private static boolean isAuthentic(Fields record, ClusterKey key) {

@@ -138,6 +138,6 @@ class ClusterSettingsTest {
   void aValueThatItsKeyDoesNotTakeIsRefused() {
     assertThatThrownBy(() -> remember(Key.IO_TIMEOUT, "256"))
         .hasMessageContaining("io_timeout = 256");
-    assertThatThrownBy(() -> remember(Key.LEASE_IDENTITY, "name")).hasMessageContaining("expected");
+    assertThatThrownBy(() -> remember(Key.RESTART_GUESTS, "name")).hasMessageContaining("expected");
   }
 }

@@ -4,7 +4,6 @@ package dev.leasehold.cluster.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.leasehold.cluster.naming.LeaseIdentity;
 import dev.leasehold.ondisk.Name;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -43,7 +42,6 @@ class ConfigFilesTest {
                 10,
                 OptionalInt.empty(),
                 OptionalInt.empty(),
-                LeaseIdentity.PATH,
                 LostLeaseAction.POWEROFF,
                 40,
                 WatchdogChoice.AUTO,
@@ -87,7 +85,7 @@ class ConfigFilesTest {
             """
             auto_disk_leases = 0; disk_lease_dir = '/l'; host_id = 2000
             require_lease_for_disks = 0; io_timeout = 1; user = "root"; group = "+7"
-            lease_identity = "device"; lost_lease_action = "kill"
+            lost_lease_action = "kill"
             grace_period = 30; watchdog = "wdmd"; watchdog_device = "/dev/w"
             watchdog_fire_timeout = 30; host_name = "kvm1"; min_hosts = 3
             sanlock_socket = ""; virtlockd_socket = "/v"; libvirt_uri = "x:///"
@@ -109,7 +107,6 @@ class ConfigFilesTest {
                 1,
                 OptionalInt.of(0),
                 OptionalInt.of(7),
-                LeaseIdentity.DEVICE,
                 LostLeaseAction.KILL,
                 30,
                 WatchdogChoice.WDMD,
@@ -205,8 +202,8 @@ class ConfigFilesTest {
         "local_directories = \"/a b\" | local_directories = \"/a b\": expected a string of absolute"
             + " paths with spaces between them",
         "user = 5 | user = 5: expected a string",
-        "lease_identity = \"inode\" | lease_identity = \"inode\": expected \"path\", \"canonical\","
-            + " \"device\"",
+        "lost_lease_action = \"pause\" | lost_lease_action = \"pause\": expected \"poweroff\","
+            + " \"kill\"",
         "watchdog_fire_timeout = 60; grace_period = 61"
             + " | grace_period = 61 is longer than watchdog_fire_timeout, 60: the host"
             + " would be reset first",
@@ -259,6 +256,13 @@ class ConfigFilesTest {
             "q.conf:2: host_id is ignored: the key is set already in line 1",
             "q.conf:3: ignore_readonly_and_shared_disks is obsolete and has no effect; remove the"
                 + " line");
+  }
+
+  @Test
+  void aRetiredKeyChangesNothing() throws ConfException {
+    ConfigFiles files = read("lease_identity = \"device\"", "");
+    assertThat(files.config()).isEqualTo(config(""));
+    assertThat(files.remarks()).singleElement().asString().contains("l.conf:1", "no longer needed");
   }
 
   @Test

@@ -59,6 +59,18 @@ class SealedSettingsTest {
   }
 
   @Test
+  void aRetiredKeyIsIgnoredButKeptForOlderHostsUnlessItIsForged() throws IOException {
+    Fields old = OFF.fields().put(Key.RETIRED, "device");
+    share.replace(ClusterSettings.RECORD, ClusterSettings.KIND.encode(old));
+    assertThat(ClusterSettings.read(share)).isEqualTo(OFF);
+
+    new SealedSettings(share, Optional.empty()).change(OFF, ON, Instant.EPOCH);
+    assertThat(SealedSettings.read(share).orElseThrow().find(Key.RETIRED)).hasValue("device");
+    host.change(ON, OFF, Instant.EPOCH);
+    assertThat(SealedSettings.read(share).orElseThrow().find(Key.RETIRED)).isEmpty();
+  }
+
+  @Test
   void anOlderOrMissingRecordChangesNothing() throws IOException {
     ClusterSettings first = host.change(ON, OFF, Instant.ofEpochSecond(5));
     ClusterSettings copy = host.change(first, ON, Instant.EPOCH);

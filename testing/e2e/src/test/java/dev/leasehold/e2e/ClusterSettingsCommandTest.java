@@ -40,24 +40,26 @@ class ClusterSettingsCommandTest {
       Cli daemon = two.daemon();
       String config = one.configuration().toString();
       String[] show = {"settings", "--config", config};
-      box.pollUntil(out -> out.matches("(?s).*\ntwo .* path .*"), show);
+      box.pollUntil(out -> out.matches("(?s).*\ntwo .* 300 .*"), show);
 
-      Cli change = box.start("settings", "--config", config, "lease_identity", "canonical");
+      Cli retired = box.start("settings", "--config", config, "lease_identity", "device");
+      assertThat(retired.expect(0).out()).contains("no longer needed");
+      Cli change = box.start("settings", "--config", config, "reboot_wait", "77");
       assertThat(change.expect(0).out()).containsPattern("not in effect yet on .*two");
       other.pollUntil(
-          out -> out.matches("(?s).*lease_identity has changed.*systemd.*"),
+          out -> out.matches("(?s).*reboot_wait has changed.*systemd.*"),
           "status",
           "--lease-dir",
           box.leases().toString());
       daemon.signal("TERM");
       daemon.code();
       two.daemon();
-      assertThat(box.pollUntil(out -> out.matches("(?s).*\ntwo .* canonical .*"), show))
-          .containsPattern("one .* path");
+      assertThat(box.pollUntil(out -> out.matches("(?s).*\ntwo .* 77 .*"), show))
+          .containsPattern("one .* 300 ");
 
       Path record = box.leases().resolve(".leasehold/settings");
       Files.delete(record);
-      box.pollUntil(out -> out.lines().anyMatch(it -> it.matches(".cluster.*canonical.*")), show);
+      box.pollUntil(out -> out.lines().anyMatch(it -> it.matches(".cluster.* 77 .*")), show);
     }
   }
 

@@ -154,20 +154,4 @@ class KeysTakeEffectTest {
       assertThat(lease("/srv/a.raw")).doesNotExist();
     }
   }
-
-  @Test
-  void identity() throws Exception {
-    Path disk = Files.createFile(directory.resolve("a.raw"));
-    Path link = Files.createSymbolicLink(directory.resolve("link.raw"), disk);
-    LeaseholdConfig config =
-        config("host_id = 1\nio_timeout = 3\n", "lease_identity = \"canonical\"\n");
-    try (TestHost host = new TestHost(directory, "kvm1", config)) {
-      host.start();
-      assertThat(start(host, "web", link.toString())).isEmpty();
-      assertThat(lease(link.toString())).exists();
-      assertThat(lease(disk.toRealPath().toString())).exists();
-      assertThat(start(host, "other", disk.toRealPath().toString()).orElseThrow().code())
-          .isEqualTo(RpcError.RESOURCE_BUSY);
-    }
-  }
 }

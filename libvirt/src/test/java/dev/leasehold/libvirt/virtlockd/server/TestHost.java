@@ -13,7 +13,6 @@ import dev.leasehold.cluster.config.WatchdogChoice;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
-import dev.leasehold.cluster.naming.LeaseIdentity;
 import dev.leasehold.engine.Engine;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EnginePorts;
@@ -216,7 +215,6 @@ final class TestHost implements AutoCloseable {
         IO_TIMEOUT,
         OptionalInt.empty(),
         OptionalInt.empty(),
-        LeaseIdentity.PATH,
         LostLeaseAction.KILL,
         0,
         WatchdogChoice.NONE,
