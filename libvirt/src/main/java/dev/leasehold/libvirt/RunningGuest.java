@@ -84,8 +84,8 @@ public record RunningGuest(
   }
 
   /**
-   * Whether a lease is for this disk. With a lease_identity other than "path", only the disk path
-   * that is noted with the lease matches.
+   * Whether a lease is for this disk. A local disk's lease has another name, so the path that is
+   * noted with the lease counts too.
    */
   private static boolean isOf(LeaseSnapshot lease, String disk) {
     return lease.diskPath().filter(disk::equals).isPresent()

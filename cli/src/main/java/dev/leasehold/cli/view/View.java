@@ -240,13 +240,19 @@ public final class View {
   }
 
   /**
-   * The leases of the report, sorted by the names of their disks.
+   * The leases of the report, sorted by the names of their disks. The leases of a disk's identity
+   * are left out if they only repeat what the lease of its path says.
    *
    * @param withFree whether the leases that nobody holds are included
    */
   List<LeaseLine> leases(boolean withFree) {
+    Map<String, LeaseState> byPath = new HashMap<>();
+    leases.stream()
+        .filter(line -> line.identityOf().isEmpty())
+        .forEach(line -> line.disk().ifPresent(path -> byPath.put(path, state(line))));
     return leases.stream()
         .filter(line -> withFree || state(line) != LeaseState.FREE)
+        .filter(line -> line.identityOf().filter(it -> byPath.get(it) == state(line)).isEmpty())
         .sorted(Comparator.comparing(LeaseLine::title))
         .toList();
   }

@@ -14,7 +14,6 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.TimedFileAccess;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.args.Subcommand;
-import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.ha.host.GuestFiles;
 import dev.leasehold.ha.record.GuestRecord;
@@ -31,6 +30,7 @@ import dev.leasehold.report.verdict.StopOutcome;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -415,7 +415,7 @@ public final class WhyCommand extends Subcommand {
             .map(LeaseLine::name)
             .toList();
     return subject.exclusiveFiles(leases).stream()
-        .filter(disk -> !held.contains(Disk.leaseName(disk)))
+        .filter(disk -> Collections.disjoint(held, subject.leasesOf(disk)))
         .flatMap(disk -> foreignLock(disk).stream())
         .toList();
   }

@@ -19,6 +19,7 @@ import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.DiskArguments;
+import dev.leasehold.console.disk.DiskLeaseNames;
 import dev.leasehold.console.disk.DiskMode;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
@@ -49,8 +50,10 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
@@ -110,8 +113,8 @@ record WhySubject(LeaseDirectory directory, String operand, String lease, Option
 
   /** Gets a report with the leases of this subject. */
   View search(Terminal terminal) throws Failure {
-    List<String> leases = new ArrayList<>(List.of(lease));
-    definedLeases().ifPresent(leases::addAll);
+    List<String> leases = new ArrayList<>(ownLeases());
+    definedDisks().forEach(it -> leases.addAll(leasesOf(it)));
     LeaseQuery query = new LeaseQuery(leases, Optional.of(operand).filter(_ -> !isPath()));
     return View.of(Reports.of(directory), Detail.QUERY, query, terminal);
   }
@@ -214,14 +217,36 @@ record WhySubject(LeaseDirectory directory, String operand, String lease, Option
 
   /** The lease of the disk, or the leases of the guest. */
   List<LeaseLine> leases(View view) {
-    return view.lease(lease)
+    return telling(ownLeases(), view)
         .map(line -> List.of(disk.map(line::withDisk).orElse(line)))
         .orElseGet(() -> ofGuest(view));
   }
 
+  /** The names of the leases that the operand has as a disk or as a lease file. */
+  private List<String> ownLeases() {
+    return disk.filter(_ -> isPath()).map(this::leasesOf).orElse(List.of(lease));
+  }
+
+  /** The names of all leases of a disk, that of its path first. */
+  List<String> leasesOf(String path) {
+    return DiskLeaseNames.known(path, directory);
+  }
+
+  /**
+   * Picks the lease that tells the most about a disk. That is the lease of its path, unless
+   * somebody has the disk only under another path.
+   */
+  private static Optional<LeaseLine> telling(List<String> leases, View view) {
+    return leases.stream()
+        .flatMap(name -> view.lease(name).stream())
+        .filter(line -> line.fault().isPresent() || !view.holders(line).isEmpty())
+        .findFirst()
+        .or(() -> view.lease(leases.getFirst()));
+  }
+
   /** The holders of one of the {@link #leases}: all for a disk, and only itself for a guest. */
   List<Holding> users(LeaseLine line, View view) {
-    boolean isDisk = line.name().equals(lease);
+    boolean isDisk = ownLeases().contains(line.name());
     return view.holders(line).stream().filter(it -> isDisk || it.isGuest(operand)).toList();
   }
 
@@ -233,10 +258,20 @@ record WhySubject(LeaseDirectory directory, String operand, String lease, Option
     if (isPath() || view.lease(lease).isPresent()) {
       return List.of();
     }
-    List<String> defined = definedLeases().orElse(List.of());
-    return view.leases(true).stream()
-        .filter(one -> defined.contains(one.name()) || one.lastNoteOf(operand).isPresent())
-        .toList();
+    Map<String, LeaseLine> leases = new TreeMap<>();
+    view.leases(true).stream()
+        .filter(one -> one.lastNoteOf(operand).isPresent() && one.identityOf().isEmpty())
+        .forEach(one -> leases.put(one.name(), one));
+    for (String path : definedDisks()) {
+      telling(leasesOf(path), view).ifPresent(one -> leases.put(one.name(), one.withDisk(path)));
+    }
+    return List.copyOf(leases.values());
+  }
+
+  private List<String> definedDisks() {
+    return isPath()
+        ? List.of()
+        : GuestDisks.ofGuest(operand).orElse(List.of()).stream().map(DomainDisk::path).toList();
   }
 
   /**
@@ -416,7 +451,7 @@ record WhySubject(LeaseDirectory directory, String operand, String lease, Option
           && wanted.lastNoteOf(operand).filter(HolderNote::shared).isPresent());
     }
     return defined.get().stream()
-        .filter(disk -> Disk.leaseName(disk.path()).equals(wanted.name()))
+        .filter(disk -> leasesOf(disk.path()).contains(wanted.name()))
         .anyMatch(disk -> !(holder.shared() && disk.shared()));
   }
 }

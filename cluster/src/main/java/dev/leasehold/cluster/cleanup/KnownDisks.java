@@ -5,6 +5,8 @@ import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.NetworkDisks;
+import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.linux.Mounts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
@@ -25,6 +27,8 @@ public final class KnownDisks {
 
   /** Only this host's own local disks count: those of other hosts would look deleted from here. */
   private final String host = LastStart.localDisks().host();
+
+  private final Mounts mounts = Mounts.own();
 
   private KnownDisks() {}
 
@@ -48,7 +52,17 @@ public final class KnownDisks {
         !noted.isEmpty()
             && (LeaseName.ofPath(noted).equals(leaseName)
                 || LocalDisks.leaseNameOn(host, noted).equals(leaseName));
-    return right ? Optional.of(noted) : Optional.ofNullable(byLease.get(leaseName));
+    if (right) {
+      return Optional.of(noted);
+    }
+    return Optional.ofNullable(byLease.get(leaseName))
+        .or(() -> Optional.of(noted).filter(this::isOnSharedStorage));
+  }
+
+  /** The lease of a shared disk's identity is not named after a path, so only its note tells. */
+  private boolean isOnSharedStorage(String noted) {
+    return noted.startsWith("/")
+        && mounts.above(noted).filter(it -> Sharing.of(it.type()) != Sharing.LOCAL).isPresent();
   }
 
   /**

@@ -3,14 +3,16 @@ package dev.leasehold.cluster.naming;
 
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.ProcFile;
-import dev.leasehold.linux.Target;
 import dev.leasehold.linux.Target.Device;
+import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * What the kernel says about disks.
@@ -23,6 +25,10 @@ public record DiskFacts(Path root) {
    * The prefix in the device mapper's uuid of a multipath disk. A partition's number precedes it.
    */
   private static final String MULTIPATH = "mpath-";
+
+  /** The types of file system that have the same UUID wherever they are mounted. */
+  private static final Set<String> WITH_UUID =
+      Set.of("ext2", "ext3", "ext4", "xfs", "gfs2", "ocfs2");
 
   /** Reads the facts of the real host. */
   public DiskFacts() {
@@ -45,20 +51,45 @@ public record DiskFacts(Path root) {
   }
 
   /**
-   * Returns a key that every host has for a device or file, and that no copy of it has; empty if
-   * there is no such key.
+   * Resolves the symbolic links in a path as far as this user can. A part that is missing or
+   * forbidden stays as it is written.
+   *
+   * @throws IOException if the storage does not answer
    */
-  public Optional<String> key(String path) {
+  static Path resolve(Path path) throws IOException {
     try {
-      return Optional.of(new DeviceKey(this).of(Target.of(Path.of(path))));
-    } catch (IOException | UnsafeIdentityException e) {
-      return Optional.empty();
+      return path.toRealPath();
+    } catch (IOException e) {
+      requireAnswer(e);
+      Path parent = path.getParent();
+      if (parent == null) {
+        return path;
+      }
+      return path.endsWith(".") ? resolve(parent) : resolve(parent).resolve(path.getFileName());
     }
+  }
+
+  /** Throws a failure unless it is an answer of the storage, such as that a file is missing. */
+  static void requireAnswer(IOException failure) throws IOException {
+    if (Reason.isNoAnswer(failure)) {
+      throw failure;
+    }
+  }
+
+  /** Returns the WWN or the LVM UUID of the block device at a path; empty if there is none. */
+  public Optional<String> key(String path) {
+    return Exposure.blockDevice(Path.of(path)).flatMap(new DeviceKey(this)::of);
   }
 
   /** The identifier that all hosts have for a mounted file system, if its type has one. */
   public Optional<String> fileSystemKey(String type, Device device) {
-    return new DeviceKey(this).fileSystem(type, device);
+    if (type.equals("nfs") || type.equals("nfs4")) {
+      // The server makes this id, which may differ between NFS versions.
+      return nfsExport(device).map(id -> "nfs:" + id);
+    }
+    return WITH_UUID.contains(type)
+        ? fileSystemUuid(device).map(id -> "uuid:" + id.toLowerCase(Locale.ROOT))
+        : Optional.empty();
   }
 
   /** A file below {@code /sys/dev/block/MAJOR:MINOR}, without white space at its ends. */
@@ -87,7 +118,7 @@ public record DiskFacts(Path root) {
   }
 
   /** The server's identifier of a mounted NFS export, the same on all clients. */
-  Optional<String> nfsExport(Device device) {
+  private Optional<String> nfsExport(Device device) {
     return ProcFile.linesOrEmpty(root.resolve("proc/fs/nfsfs/volumes")).stream()
         .map(line -> List.of(line.strip().split(" +", -1)))
         .filter(fields -> fields.size() > 4 && fields.get(3).equals(device.toString()))
@@ -96,7 +127,7 @@ public record DiskFacts(Path root) {
   }
 
   /** The UUID of the file system on a block device. */
-  Optional<String> fileSystemUuid(Device device) {
+  private Optional<String> fileSystemUuid(Device device) {
     return ProcFile.entries(root.resolve("dev/disk/by-uuid"), "*").stream()
         .filter(link -> Exposure.blockDevice(link).equals(Optional.of(device)))
         .map(link -> String.valueOf(link.getFileName()))

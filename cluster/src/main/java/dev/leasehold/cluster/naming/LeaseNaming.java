@@ -2,62 +2,81 @@
 package dev.leasehold.cluster.naming;
 
 import dev.leasehold.linux.Target;
-import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
 
 /**
- * Decides which leases a disk has. The first lease is always that of the disk's path as written.
- * Hosts with libvirt's sanlock plugin take that lease, so they are locked out whatever {@code
- * lease_identity} is. The other identities add a second lease, which all paths of one disk share
- * (docs/spec/libvirt-sanlock.md 8, row 10).
+ * Decides which leases a disk has (docs/decisions/0063-a-disk-is-known-by-what-it-is.md).
+ *
+ * <p>The first lease is that of the disk's path as it is written, which is the only one that
+ * libvirt's sanlock plugin takes. The further leases make all paths of one disk exclude each other:
+ * that of the resolved path, and that of the {@linkplain DeviceKey device} or the {@linkplain
+ * FileKey file} itself. A disk has only those that are safe for it, and needs none of them.
  *
  * <p>A disk in {@code local_directories} is the exception: its keys begin with the name of this
  * host ({@link LocalDisks}). Thread-safe.
+ *
+ * @param store the path of the lease store
  */
-public record LeaseNaming(LeaseIdentity identity, LocalDisks localDisks) {
+public record LeaseNaming(LocalDisks localDisks, String store) {
   /**
-   * Returns the keys of a disk, its path first. The names of its leases are derived from them. This
-   * accesses the disk if it is below a local directory, or if the identity is not {@link
-   * LeaseIdentity#PATH}, and can then block for as long as its storage does not answer.
+   * Returns the names of a disk's leases, that of its path first. This accesses the disk, and can
+   * block for as long as its storage does not answer.
    *
    * @param path as libvirt gives it: absolute, not normalised; or the name of one of the {@link
    *     NetworkDisks}
-   * @throws UnsafeIdentityException if hosts could come to different answers
+   * @throws IOException if the storage reports that it has got no answer
    */
-  public List<String> keys(String path) throws UnsafeIdentityException {
+  public List<String> names(String path) throws IOException {
+    return keys(path).stream().map(LeaseName::ofPath).toList();
+  }
+
+  /** Returns the texts whose digests are the {@link #names}. */
+  public List<String> keys(String path) throws IOException {
     if (NetworkDisks.is(path)) {
       return NetworkDisks.keys(localDisks.key(path));
     }
-    String reason;
-    String remedy;
-    try {
-      String first = localDisks.key(path);
-      String second =
-          switch (identity) {
-            case PATH -> first;
-            case CANONICAL -> localDisks.secondKey(path, canonical(path));
-            case DEVICE ->
-                localDisks.secondKey(
-                    path, new DeviceKey(localDisks.facts()).of(Target.of(Path.of(path))));
-          };
-      return second.equals(first) ? List.of(first) : List.of(first, second);
-    } catch (IOException e) {
-      reason = "it cannot be inspected: " + Reason.of(e);
-      remedy = "check the path";
-    } catch (UnsafeIdentityException e) {
-      reason = String.valueOf(e.getMessage());
-      remedy =
-          identity == LeaseIdentity.CANONICAL
-              ? "use lease_identity = \"device\", or \"path\""
-              : "use lease_identity = \"canonical\" or \"path\" on all hosts";
+    Set<String> keys = new LinkedHashSet<>(List.of(localDisks.key(path)));
+    if (!path.startsWith("/")) {
+      return List.copyOf(keys);
     }
-    throw new UnsafeIdentityException(
-        "disk %s: lease_identity = \"%s\" is not safe for it: %s; %s"
-            .formatted(path, identity.name().toLowerCase(Locale.ROOT), reason, remedy));
+    Path written = Path.of(path);
+    Path real = DiskFacts.resolve(written);
+    Optional<Target> target = targetOf(real);
+    DiskFacts facts = localDisks.facts();
+    if (target.orElse(null) instanceof Target.Block(Target.Device device)) {
+      keys.add(localDisks.key(withoutDots(written)));
+      new DeviceKey(facts).unique(device).ifPresent(id -> keys.add(localDisks.key(path, id)));
+    } else if (real.startsWith("/dev")) {
+      keys.add(localDisks.key(withoutDots(written)));
+    } else {
+      keys.add(localDisks.key(real.toString()));
+      Optional<Target.Regular> file =
+          target.filter(Target.Regular.class::isInstance).map(Target.Regular.class::cast);
+      new FileKey(facts, store).of(real, file).ifPresent(keys::add);
+    }
+    return List.copyOf(keys);
+  }
+
+  private static Optional<Target> targetOf(Path file) throws IOException {
+    try {
+      return Optional.of(Target.of(file));
+    } catch (IOException e) {
+      DiskFacts.requireAnswer(e);
+      return Optional.empty();
+    }
+  }
+
+  /**
+   * Returns a device's path without doubled slashes and ".". Its links are not resolved, because
+   * they lead to a name such as /dev/sdb, which another host gives to another disk.
+   */
+  private static String withoutDots(Path device) {
+    return device.toString().replaceAll("/\\.(?=/)", "");
   }
 
   /**
@@ -78,14 +97,5 @@ public record LeaseNaming(LeaseIdentity identity, LocalDisks localDisks) {
                 String.join(" and ", missing),
                 one ? "is a local directory" : "are local directories",
                 one ? "it" : "them"));
-  }
-
-  private String canonical(String path) throws IOException, UnsafeIdentityException {
-    String resolved = localDisks.facts().canonical(path);
-    if (!resolved.equals(path) && resolved.startsWith("/dev/")) {
-      throw new UnsafeIdentityException(
-          "it leads to " + resolved + ", a name that the kernel gives anew on every host");
-    }
-    return resolved;
   }
 }

@@ -18,7 +18,7 @@ import java.util.stream.Stream;
  * <p>A shared disk that is mistaken for a local one has no protection against other hosts. In every
  * case of doubt a disk therefore keeps its plain path as its key.
  *
- * <p>Each call examines the host anew. Only {@link #secondKey} touches shared storage. Thread-safe.
+ * <p>Each call examines the host anew. None touches shared storage. Thread-safe.
  *
  * @param host the name of this host
  * @param directories the absolute paths in {@code local_directories}
@@ -44,13 +44,9 @@ public record LocalDisks(String host, List<String> directories, DiskFacts facts)
     return isLocal(path) ? scoped(host, path) : path;
   }
 
-  /**
-   * Returns the second key of a disk, which {@code lease_identity} adds. Only the real path decides
-   * whether the key is limited to this host, so that all paths of one local file get the same key.
-   */
-  String secondKey(String path, String identity) throws IOException {
-    boolean local = !directories.isEmpty() && isLocal(facts.canonical(path));
-    return local ? scoped(host, identity) : identity;
+  /** Returns the key of a device's identity, which is limited to this host if its path is local. */
+  String key(String path, String identity) {
+    return isLocal(path) ? scoped(host, identity) : identity;
   }
 
   /**

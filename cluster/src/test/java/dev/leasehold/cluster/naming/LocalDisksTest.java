@@ -50,18 +50,18 @@ class LocalDisksTest {
         StandardOpenOption.APPEND);
   }
 
-  private LeaseNaming naming(LeaseIdentity identity, String... directories) {
+  private LeaseNaming naming(String... directories) {
     return new LeaseNaming(
-        identity, new LocalDisks("kvm1", List.of(directories), new DiskFacts(root)));
+        new LocalDisks("kvm1", List.of(directories), new DiskFacts(root)), root + "/leases");
   }
 
   private List<String> keys(String path) throws Exception {
-    return naming(LeaseIdentity.PATH, images + "/").keys(path);
+    return naming(images + "/").keys(path);
   }
 
   private void assertNotLocal(String... paths) throws Exception {
     for (String path : paths) {
-      assertThat(keys(path)).containsExactly(path);
+      assertThat(keys(path)).startsWith(path).noneMatch(key -> key.startsWith("kvm1:"));
     }
   }
 
@@ -69,14 +69,14 @@ class LocalDisksTest {
   void aDiskBelowANamedDirectoryIsLeasedForThisHost() throws Exception {
     assertThat(keys(disk)).containsExactly("kvm1:" + disk);
     assertThat(keys(images + "/new.raw")).containsExactly("kvm1:" + images + "/new.raw");
-    assertThat(naming(LeaseIdentity.PATH, images.toString()).localDisks().leaseName(disk))
+    assertThat(naming(images.toString()).localDisks().leaseName(disk))
         .isEqualTo(LeaseName.ofPath("kvm1:" + disk))
         .isEqualTo(LocalDisks.leaseNameOn("kvm1", disk));
   }
 
   @Test
   void nothingIsGuessedToBeLocal() throws Exception {
-    assertThat(naming(LeaseIdentity.PATH).keys(disk)).containsExactly(disk);
+    assertThat(naming().keys(disk)).containsExactly(disk);
     assertNotLocal(outside, "network:00000000-0000-0000-0000-000000000001");
   }
 
@@ -93,8 +93,9 @@ class LocalDisksTest {
   @Test
   void aNamedDirectoryMayBeASymbolicLink() throws Exception {
     String alias = link("alias", images.toString());
-    LeaseNaming naming = naming(LeaseIdentity.PATH, alias);
-    assertThat(naming.keys(alias + "/a.raw")).containsExactly("kvm1:" + alias + "/a.raw");
+    LeaseNaming naming = naming(alias);
+    assertThat(naming.keys(alias + "/a.raw"))
+        .containsExactly("kvm1:" + alias + "/a.raw", "kvm1:" + disk);
     assertThat(naming.keys(disk)).containsExactly("kvm1:" + disk);
   }
 
@@ -108,8 +109,8 @@ class LocalDisksTest {
     String onXfs = file("images/xfs/c.raw");
     assertNotLocal(onNfs, link("images/link", onNfs), onCifs);
     assertThat(keys(onXfs)).containsExactly("kvm1:" + onXfs);
-    assertThat(naming(LeaseIdentity.PATH, images + "/cifs").keys(onCifs)).containsExactly(onCifs);
-    assertThat(naming(LeaseIdentity.PATH, images + "/nfs").keys(onNfs)).containsExactly(onNfs);
+    assertThat(naming(images + "/cifs").keys(onCifs)).containsExactly(onCifs);
+    assertThat(naming(images + "/nfs").keys(onNfs)).containsExactly(onNfs);
   }
 
   @Test
@@ -130,16 +131,15 @@ class LocalDisksTest {
 
   @Test
   void aDeviceIsLocalOnlyIfItsOwnDirectoryIsNamed() throws Exception {
-    assertThat(naming(LeaseIdentity.PATH, "/dev/vg0").keys("/dev/vg0/a"))
-        .containsExactly("kvm1:/dev/vg0/a");
-    assertThat(naming(LeaseIdentity.PATH, "/dev").keys("/dev/vg0/a")).containsExactly("/dev/vg0/a");
-    assertThat(naming(LeaseIdentity.PATH, "/").keys("/dev/null")).containsExactly("/dev/null");
-    assertThat(naming(LeaseIdentity.PATH).localDirectoryHint("/dev/null")).isEmpty();
+    assertThat(naming("/dev/vg0").keys("/dev/vg0/a")).containsExactly("kvm1:/dev/vg0/a");
+    assertThat(naming("/dev").keys("/dev/vg0/a")).containsExactly("/dev/vg0/a");
+    assertThat(naming("/").keys("/dev/null")).containsExactly("/dev/null");
+    assertThat(naming().localDirectoryHint("/dev/null")).isEmpty();
   }
 
   @Test
   void allPathsOfALocalFileShareAKeyOfThisHost() throws Exception {
-    LeaseNaming naming = naming(LeaseIdentity.CANONICAL, images.toString());
+    LeaseNaming naming = naming(images.toString());
     String inner = link("images/link", disk);
     String outer = link("images2/link", disk);
     assertThat(naming.keys(disk)).containsExactly("kvm1:" + disk);
@@ -149,7 +149,7 @@ class LocalDisksTest {
 
   @Test
   void theHintNamesTheDirectoriesThatAreMissing() throws Exception {
-    LeaseNaming naming = naming(LeaseIdentity.PATH, images.toString());
+    LeaseNaming naming = naming(images.toString());
     mount(root + "/nfs", "nfs4", "999:2");
     assertThat(naming.localDirectoryHint(disk)).isEmpty();
     assertThat(naming.localDirectoryHint(file("nfs/c.raw"))).isEmpty();
@@ -184,7 +184,7 @@ class LocalDisksTest {
     Files.writeString(Path.of(file(file)), line.formatted(images) + "\n");
 
     assertNotLocal(disk);
-    assertThat(naming(LeaseIdentity.PATH).localDirectoryHint(disk)).isEmpty();
+    assertThat(naming().localDirectoryHint(disk)).isEmpty();
   }
 
   @Test

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.area;
 
+import dev.leasehold.console.disk.DiskLeaseNames;
 import dev.leasehold.ondisk.HolderNote;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * The state of one lease file.
@@ -42,9 +44,23 @@ public record LeaseLine(
                 .thenComparing(HolderNote::shared));
   }
 
+  /**
+   * Returns the path by which a holder has used the disk, if this lease is not named after that
+   * path. It is then a lease of the disk's identity, which its holders have beside that of a path.
+   */
+  public Optional<String> identityOf() {
+    List<HolderNote> notes =
+        Stream.concat(holders.stream().flatMap(it -> it.note().stream()), guests.stream())
+            .filter(note -> note.diskPath().startsWith("/"))
+            .toList();
+    return notes.stream().anyMatch(note -> DiskLeaseNames.isNamedAfter(name, note))
+        ? Optional.empty()
+        : notes.stream().map(HolderNote::diskPath).findFirst();
+  }
+
   /** Returns the path of the disk if it is known, else the name of the lease. */
   public String title() {
-    return disk.orElse(name);
+    return disk.or(this::identityOf).orElse(name);
   }
 
   /** Returns this lease with the path of its disk. */

@@ -79,6 +79,20 @@ public record DiskArguments(Path directory, DiskNames names) {
     return disk("--disk", argument.substring(0, end), mode);
   }
 
+  /** Gives disks the leases of their identities in a directory, as a guest's disks have them. */
+  public static List<Disk> leasedIn(LeaseDirectory directory, List<Disk> disks) throws Failure {
+    List<Disk> leased = new ArrayList<>();
+    for (Disk disk : disks) {
+      try {
+        leased.add(disk.mode() == DiskMode.READ_ONLY ? disk : disk.leasedIn(directory));
+      } catch (IOException e) {
+        throw DiskNames.unseen(disk.path(), e);
+      }
+    }
+    rejectDuplicates(leased);
+    return leased;
+  }
+
   private static void rejectDuplicates(List<Disk> disks) throws UsageException {
     for (int i = 1; i < disks.size(); i++) {
       Disk disk = disks.get(i);

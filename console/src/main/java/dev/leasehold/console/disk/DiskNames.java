@@ -220,7 +220,7 @@ record DiskNames(Identity identity, boolean create) {
     }
   }
 
-  private static Failure unseen(String path, IOException e) {
+  static Failure unseen(String path, IOException e) {
     boolean denied = e instanceof AccessDeniedException;
     String remedy =
         denied

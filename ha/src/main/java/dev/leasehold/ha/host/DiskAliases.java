@@ -18,8 +18,9 @@ import java.util.Optional;
 
 /**
  * Finds the recorded guests that use a disk, also by another path, as through a symbolic link or a
- * second mount. A lease belongs to a path, so the leases would let two such guests run. The methods
- * block for as long as the storage of the disks does.
+ * second mount. The leases let two such guests run if their hosts know the disk by different
+ * identities, as when one of them is the file server. The methods block for as long as the storage
+ * of the disks does.
  *
  * @param leases the lease store
  */
@@ -95,7 +96,7 @@ public record DiskAliases(Path leases) {
             : "give this guest a disk of its own, or name that disk by the same path: virsh edit "
                 + ShellWord.of(name);
     return ("disk %s of guest %s is the same as %s, on which guest %s may still run on host %s."
-            + " Each path has a lease of its own, so both could write to that disk; %s")
+            + " Both could write to that disk; %s")
         .formatted(path, name, recordedPath, record.guest().name(), record.run().host(), remedy);
   }
 

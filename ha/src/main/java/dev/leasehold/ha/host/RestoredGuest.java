@@ -2,11 +2,13 @@
 package dev.leasehold.ha.host;
 
 import dev.leasehold.cluster.LeaseVersion;
+import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.ondisk.LastWriter;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -140,6 +142,8 @@ public record RestoredGuest(
     boolean wasOwnDisk = record.filter(it -> it.guest().formerDisks().contains(image)).isPresent();
     return evidence.leases().stream()
         .filter(it -> it.disk().equals(image))
+        // Not every host writes to the leases of the image's identity, so those come last.
+        .sorted(Comparator.comparing(it -> !it.name().equals(LeaseName.ofPath(image))))
         .flatMap(it -> it.writer().stream())
         .filter(it -> wasOwnDisk || it.guest().equals(uuid))
         .findFirst();

@@ -2,6 +2,7 @@
 package dev.leasehold.ha.ports;
 
 import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.lease.HoldMode;
@@ -10,6 +11,8 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * Lists the leases that the engine has granted on this host, as a record names them. Does no I/O.
@@ -45,7 +48,27 @@ public final class OwnLeases {
             .forEach(pid -> held.computeIfAbsent(pid, _ -> new ArrayList<>()).add(recorded));
       }
     }
-    held.values().forEach(own -> own.sort(Comparator.comparing(RecordedLease::name)));
+    held.replaceAll((_, own) -> oneForEachDisk(own));
     return held;
+  }
+
+  /**
+   * Leaves out the leases of a disk's identity. Hosts may differ in those, so only the lease of the
+   * path, which all of them take, shows what has become of the disk.
+   */
+  private static List<RecordedLease> oneForEachDisk(List<RecordedLease> leases) {
+    Set<String> withPathLease =
+        leases.stream()
+            .filter(OwnLeases::isOfPath)
+            .map(RecordedLease::disk)
+            .collect(Collectors.toSet());
+    return leases.stream()
+        .filter(it -> !withPathLease.contains(it.disk()) || isOfPath(it))
+        .sorted(Comparator.comparing(RecordedLease::name))
+        .toList();
+  }
+
+  private static boolean isOfPath(RecordedLease lease) {
+    return lease.name().equals(LeaseName.ofPath(lease.disk()));
   }
 }

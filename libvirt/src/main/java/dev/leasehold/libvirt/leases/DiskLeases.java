@@ -7,7 +7,6 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
 import dev.leasehold.cluster.host.TimedCalls;
-import dev.leasehold.cluster.naming.LeaseIdentity;
 import dev.leasehold.cluster.naming.LeaseNaming;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.engine.LeaseManager;
@@ -146,7 +145,7 @@ public final class DiskLeases implements AutoCloseable {
     this.closed = world.tasks().newSignal();
     this.cluster = cluster;
     this.planner =
-        new Planner(config, new LeaseNaming(LeaseIdentity.PATH, config.localDisks()), files);
+        new Planner(config, new LeaseNaming(config.localDisks(), config.diskLeaseDir()), files);
     this.statusFiles =
         new DirectoryScan<>(world.guests(), () -> LibvirtFiles.names(world.guests()));
     this.follower = new GuestFollower(world, log);

@@ -15,11 +15,13 @@ import dev.leasehold.ondisk.Name;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * Translates between what one process wants leases for (each {@link Wanted} is a disk, a backing
@@ -141,7 +143,7 @@ final class GuestLeases {
       return List.of();
     }
     try {
-      return locate(wanted, services.planner().needs(wanted), terms);
+      return locate(wanted, withHeld(wanted, services.planner().needs(wanted)), terms);
     } catch (LeaseFailure e) {
       // The guest keeps the leases that it has, even if they could not be granted now, because
       // libvirt ends a guest that is refused at a reboot.
@@ -151,6 +153,20 @@ final class GuestLeases {
       }
       return has;
     }
+  }
+
+  /**
+   * Adds the leases that the process holds for an image already. QEMU keeps the file that it has
+   * opened, even if its path has led to another file, or to none, since that was renamed.
+   */
+  private List<Need> withHeld(Wanted wanted, List<Need> needs) {
+    if (needs.isEmpty() || held.mode(needs.getFirst().id()).isEmpty()) {
+      return needs;
+    }
+    Map<ResourceId, Need> all = new LinkedHashMap<>();
+    Stream.concat(needs.stream(), notedFor(wanted).stream())
+        .forEach(need -> all.putIfAbsent(need.id(), need));
+    return List.copyOf(all.values());
   }
 
   private List<Need> locate(Wanted wanted, List<Need> needs, Terms terms) throws LeaseFailure {
@@ -191,14 +207,17 @@ final class GuestLeases {
    */
   List<Need> heldFor(Wanted wanted) {
     List<Need> planned = plans.getOrDefault(wanted, List.of());
-    if (areHeld(planned)) {
-      return planned;
-    }
+    return areHeld(planned) ? planned : notedFor(wanted);
+  }
+
+  /** The leases that the engine holds for an image or lease element, that of its path first. */
+  private List<Need> notedFor(Wanted wanted) {
     HoldMode mode = wanted.shared() ? HoldMode.SHARED : HoldMode.EXCLUSIVE;
     Optional<String> disk =
         wanted.key() instanceof Wanted.DiskKey(String path) ? Optional.of(path) : Optional.empty();
     return held.leasesFor(wanted.key()).stream()
         .map(where -> new Need(where, mode, disk.map(_ -> services.config().creation()), disk))
+        .sorted(Comparator.comparing(need -> !services.planner().isOfPath(need)))
         .toList();
   }
 

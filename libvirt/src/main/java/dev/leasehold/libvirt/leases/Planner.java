@@ -4,10 +4,8 @@ package dev.leasehold.libvirt.leases;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.TimedCalls;
-import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.naming.LeaseNaming;
 import dev.leasehold.cluster.naming.NetworkDisks;
-import dev.leasehold.cluster.naming.UnsafeIdentityException;
 import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
@@ -16,7 +14,9 @@ import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.ondisk.SafeText;
+import dev.leasehold.storage.Reason;
 import java.io.File;
+import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -101,26 +101,33 @@ record Planner(LeaseholdConfig config, LeaseNaming naming, TimedCalls files) {
           config.autoDiskLeases()
               ? disk(path, shared ? HoldMode.SHARED : HoldMode.EXCLUSIVE)
               : List.of();
-      case Wanted.Backing image -> backing(image.path());
+      case Wanted.Backing image -> leasesOf(image.path(), HoldMode.SHARED);
       case Wanted.Element element -> List.of(element(element));
     };
   }
 
   private List<Need> disk(String path, HoldMode mode) throws LeaseFailure {
     checkPath(path);
-    return names(path).stream().distinct().map(name -> need(name, path, mode)).toList();
+    return leasesOf(path, mode);
   }
 
-  /**
-   * The leases of a backing file. If the file has no safe identity, its path is used, so that the
-   * guest can start.
-   */
-  private List<Need> backing(String path) {
+  private List<Need> leasesOf(String path, HoldMode mode) throws LeaseFailure {
     try {
-      return disk(path, HoldMode.SHARED);
-    } catch (LeaseFailure e) {
-      return List.of(need(naming.localDisks().leaseName(path), path, HoldMode.SHARED));
+      return naming.names(path).stream().map(name -> need(name, path, mode)).toList();
+    } catch (IOException e) {
+      throw new LeaseFailure(
+          LeaseFailure.Kind.HANGS,
+          "disk %s cannot be identified: %s; check its storage".formatted(path, Reason.of(e)));
     }
+  }
+
+  /** Whether a lease is the one that is named after the path of its disk. Does not block. */
+  boolean isOfPath(Need lease) {
+    return lease
+        .disk()
+        .map(naming.localDisks()::leaseName)
+        .filter(lease.name()::equals)
+        .isPresent();
   }
 
   /** The advice to set {@code local_directories}; empty if it does not apply to this disk. */
@@ -135,14 +142,6 @@ record Planner(LeaseholdConfig config, LeaseNaming naming, TimedCalls files) {
   private Need need(String lease, String disk, HoldMode mode) {
     return new Need(
         config.store().lease(lease), mode, Optional.of(config.creation()), Optional.of(disk));
-  }
-
-  private List<String> names(String path) throws LeaseFailure {
-    try {
-      return naming.keys(path).stream().map(LeaseName::ofPath).toList();
-    } catch (UnsafeIdentityException e) {
-      throw LeaseFailure.unavailable(String.valueOf(e.getMessage()));
-    }
   }
 
   private static void checkPath(String path) throws LeaseFailure {

@@ -10,6 +10,7 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.SafeText;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.util.Collection;
@@ -31,7 +32,7 @@ final class Refusals {
       boolean isSameGuest =
           refusal.culprit().flatMap(LeaseHolder::guestUuid).equals(Optional.of(guest.uuid()));
       String hint = isSameGuest ? "" : hint(refusal, planner);
-      return busy(refusal.message() + relation(refusal, things) + hint);
+      return busy(refusal.message() + otherPath(refusal) + relation(refusal, things) + hint);
     }
     return notBusy(refusal.message(), refusal.code());
   }
@@ -57,6 +58,18 @@ final class Refusals {
     if (hasNoAnswer(e.code())) {
       throw notBusy(LeaseFailure.describe(subject, e), e.code());
     }
+  }
+
+  /** Names the path by which the holder uses the disk, if that is not the refused path. */
+  private static String otherPath(Refusal refusal) {
+    return refusal
+        .culprit()
+        .flatMap(LeaseHolder::disk)
+        .map(SafeText::clean)
+        .filter(path -> path.startsWith("/")) // A note has only the end of a very long path.
+        .filter(path -> disk(refusal).filter(own -> !SafeText.clean(own).equals(path)).isPresent())
+        .map(path -> "; it is the same disk as " + path)
+        .orElse("");
   }
 
   /** Explains how the disks of the two guests are related, which the user may not know. */

@@ -4,7 +4,6 @@ package dev.leasehold.libvirt.domain;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.naming.DiskFacts;
-import dev.leasehold.cluster.naming.LeaseIdentity;
 import dev.leasehold.cluster.naming.LeaseNaming;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.NetworkDisks;
@@ -85,8 +84,7 @@ class NetworkDiskNamesTest {
   @Test
   void aDiskBehindASocketInALocalDirectoryIsLeasedForThisHostAlone() throws Exception {
     LeaseNaming naming =
-        new LeaseNaming(
-            LeaseIdentity.PATH, new LocalDisks("kvm1", List.of("/run/own"), new DiskFacts()));
+        new LeaseNaming(new LocalDisks("kvm1", List.of("/run/own"), new DiskFacts()), "/leases");
     assertThat(naming.keys("nbd+unix:/run/own/a?b")).containsExactly("kvm1:nbd+unix:/run/own/a?b");
     assertThat(naming.keys("nbd+unix:/run/a")).containsExactly("nbd+unix:/run/a");
   }
@@ -146,8 +144,7 @@ class NetworkDiskNamesTest {
   @Test
   void definitionsWithOneServerInCommonShareALease() throws Exception {
     LeaseNaming naming =
-        new LeaseNaming(
-            LeaseIdentity.DEVICE, new LocalDisks("kvm1", List.of("/"), new DiskFacts()));
+        new LeaseNaming(new LocalDisks("kvm1", List.of("/"), new DiskFacts()), "/leases");
     assertThat(naming.keys("gluster://s2/gv/a")).containsExactly("gluster://s2/gv/a");
     assertThat(naming.keys("gluster://s1,s2/gv/a"))
         .containsExactly("gluster://s1,s2/gv/a", "gluster://s1/gv/a", "gluster://s2/gv/a");

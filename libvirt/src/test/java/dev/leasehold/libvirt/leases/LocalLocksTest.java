@@ -10,7 +10,6 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.TimedCalls;
 import dev.leasehold.cluster.naming.DiskFacts;
-import dev.leasehold.cluster.naming.LeaseIdentity;
 import dev.leasehold.cluster.naming.LeaseNaming;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.engine.LeaseManager;
@@ -76,7 +75,7 @@ class LocalLocksTest {
     Planner planner =
         new Planner(
             ConfigFiles.of(ConfFile.empty("l"), ConfFile.parse("q", conf)).config(),
-            new LeaseNaming(LeaseIdentity.PATH, disks),
+            new LeaseNaming(disks, "/leases"),
             new TimedCalls(Duration.ofMinutes(1)));
     Leases engine = proxy(Leases.class, (_, _, _) -> leases);
     locks =

@@ -210,7 +210,8 @@ public final class RunCommand extends Subcommand {
     }
     int watchdogFire =
         directory.isDefault() ? Timing.DEFAULT.watchdogFire() : WatchdogFire.ofThisHost();
-    RunOptions options = options(directory, resolved, watchdogFire);
+    RunOptions options =
+        options(directory, DiskArguments.leasedIn(directory, resolved), watchdogFire);
     ProgramSearch.requireCommand(options.command().getFirst());
     return new RunSession(options, terminal, guests).run();
   }

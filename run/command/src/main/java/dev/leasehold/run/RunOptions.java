@@ -82,7 +82,7 @@ record RunOptions(
 
   /** All leases of the run: those of its disks, and the named ones. */
   List<Disk> leases() {
-    return Stream.concat(leasedDisks().stream(), named.stream()).toList();
+    return Stream.concat(leasedDisks().stream().flatMap(Disk::perLease), named.stream()).toList();
   }
 
   /**
@@ -91,7 +91,10 @@ record RunOptions(
    * empty, in which case the writes of the command's processes would not be tracked at all.
    */
   List<String> leasedPaths() {
-    return leases().stream().map(disk -> disk.isNamed() ? leasePath(disk) : disk.path()).toList();
+    return leases().stream()
+        .map(disk -> disk.isNamed() ? leasePath(disk) : disk.path())
+        .distinct()
+        .toList();
   }
 
   /** Where the lease of a disk is. */

@@ -5,6 +5,7 @@ import static dev.leasehold.linux.ffi.NativeFunction.callInt;
 import static dev.leasehold.linux.ffi.NativeFunction.callLong;
 
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
 
 /**
  * System calls for the names, sizes, owners and contents of files. Every result is zero or
@@ -14,6 +15,9 @@ public final class FileSystemCalls {
 
   /** The {@link #fileSystemType} of NFS. */
   public static final long NFS = 0x6969;
+
+  /** MAX_HANDLE_SZ: the most bytes that a {@link #fileHandle} has. */
+  public static final int MAX_HANDLE_SIZE = 128;
 
   /** struct statfs begins with the type; it has 120 bytes on all 64-bit machines, or fewer. */
   private static final int STATFS_SIZE = 256;
@@ -73,6 +77,21 @@ public final class FileSystemCalls {
     int[] statfs = new int[STATFS_SIZE / Integer.BYTES];
     int error = callInt("fstatfs", fd, statfs);
     return error < 0 ? error : Integer.toUnsignedLong(statfs[0]);
+  }
+
+  /**
+   * name_to_handle_at(2), which follows no link at the end of the path.
+   *
+   * @param handle receives the handle; it has {@link #MAX_HANDLE_SIZE} bytes
+   * @return the size of the handle
+   */
+  public static int fileHandle(String path, byte[] handle) {
+    // struct file_handle has the size and the type, and then the bytes.
+    int header = 2 * Integer.BYTES;
+    ByteBuffer out = NativeFunction.struct(header + handle.length).putInt(0, handle.length);
+    int error = callInt("name_to_handle_at", AT_FDCWD, path, out, new int[1], 0);
+    out.get(header, handle);
+    return error < 0 ? error : out.getInt(0);
   }
 
   /** fchown(2); -1 leaves an id as it is. */
