@@ -9,6 +9,7 @@ gate=(
   setup+confined+removed-files+new-lease+patch-day+power-cut+nas-last
   setup+storage-cable@squash
   other-storage@nfs3
+  two-paths@nfs3
   nas-cable+nas-reboot+late-write+switch-off
   linux-guest
   slow-drain+slow-failover
@@ -102,6 +103,40 @@ scene_setup() { # After the README's two commands, "check" has nothing to add, a
   nothing_is_delegated
   refuses_second_start
   undisturbed "${guests[@]}"
+}
+
+create_twin() { # HOST GUEST IMAGE: starts a transient guest
+  on "$1" virsh create /dev/stdin 2>&1 <<X
+<domain type='qemu'><name>$2</name><memory unit='MiB'>32</memory><os><type arch='x86_64' machine='pc'>hvm</type></os>
+<devices><controller type='usb' model='none'/><memballoon model='none'/>
+<disk type='file'><driver type='raw' cache='none'/><source file='$3'/><target dev='vda' bus='virtio'/></disk></devices></domain>
+X
+}
+
+new_image() { on kvm1 "truncate -s 8M /mnt/share/images/$1 && chown libvirt-qemu: /mnt/share/images/$1"; } # NAME
+count_twins() { on_both "pgrep -f 'name gues[t]=twin' || true" | wc -l; }
+end_twins() { on_both 'virsh list --name | grep ^twin | xargs -r -n 1 virsh destroy'; }
+
+scene_two_paths() { # Two guests that name one image by two paths start at the same moment, and only one of them runs.
+  local path n=0
+  for path in {1..5}.raw; do new_image $path; done
+  on kvm1 ln /mnt/share/images/{3,hard-link}.raw
+  on kvm2 "ln -s /mnt/share/images /srv/link && mkdir /mnt/other &&
+    mount -o $(fstab_line | cut -d ' ' -f 4),nosharecache nas:/srv/share/images /mnt/other"
+  for path in /mnt/share//images/1.raw /srv/link/2.raw /mnt/share/images/hard-link.raw /mnt/other/4.raw; do
+    n=$((n + 1))
+    create_twin kvm1 twin$n-a /mnt/share/images/$n.raw &
+    create_twin kvm2 twin$n-b $path || true
+    wait $! || true
+    [ "$(count_twins)" = 1 ] || fail "$(count_twins) guests run on $n.raw and $path"
+    end_twins
+  done
+  create_twin kvm1 twin /mnt/share/images/5.raw
+  prints kvm2 'leasehold why /mnt/other/5.raw' 'in use by guest twin' || fail 'why does not know the disk by its other path'
+  prints kvm2 'leasehold run --disk /mnt/other/5.raw -- true' 'in use by guest twin' || fail 'a run was not refused the other path'
+  end_twins
+  on kvm2 umount /mnt/other
+  undisturbed kvm1 kvm2 "${guests[@]}"
 }
 
 scene_confined() { # A process under the AppArmor profile of web1 tries what an escaped QEMU would (docs/reference/security.md).

@@ -47,6 +47,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -55,11 +56,14 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * A QEMU process has the leases of its disks from before it is executed until it has ended. The
@@ -189,6 +193,14 @@ class LeasesOfProcessesTest {
           .filter(lease -> lease.diskPath().equals(Optional.of(disk)) && lease.granted())
           .filter(lease -> lease.holders().stream().anyMatch(it -> it.pid() == process.pid()))
           .findFirst();
+    }
+
+    /** The modes of all leases that this process holds. */
+    List<HoldMode> modes() {
+      return host.manager.state().resources().leases().stream()
+          .filter(lease -> lease.holders().stream().anyMatch(it -> it.pid() == process.pid()))
+          .map(LeaseSnapshot::mode)
+          .toList();
     }
 
     /** Returns the pid that the lease of one of this process's disks names as its last writer. */
@@ -550,6 +562,92 @@ class LeasesOfProcessesTest {
   void leasesThatNoNewProcessAdoptsBecomeFree() throws Exception {
     Qemu.on(one, "halted").boot("/srv/halted").is(REVERT_ENDS_QEMU, "/srv/halted").end();
     eventually(GRANTED, () -> start(two, "halted", "/srv/halted"));
+  }
+
+  // ---- one disk under several paths ----
+
+  /** Creates an image, and returns a link to it. */
+  private static String linkTo(String image) throws IOException {
+    Path file = Files.createFile(directory.toRealPath().resolve(image));
+    return Files.createSymbolicLink(file.resolveSibling(image + ".link"), file).toString();
+  }
+
+  private static String targetOf(String link) {
+    return link.substring(0, link.length() - ".link".length());
+  }
+
+  @Test
+  void aDiskIsRefusedUnderEachOfItsPaths() throws Exception {
+    String link = linkTo("aliased");
+    Qemu owner = Qemu.on(one, "aliased").boot(link);
+    for (String path : List.of(targetOf(link), "/" + targetOf(link), "/." + link)) {
+      assertThat(start(two, "alias", path))
+          .contains(InUse.byGuest("aliased"), "it is the same disk as " + link);
+    }
+    owner.end();
+    Qemu.on(two, "alias").boot(targetOf(link));
+  }
+
+  @Test
+  void twoGuestsThatAlreadyRunOnOneDiskRaiseTheAlarm() throws Exception {
+    String link = linkTo("both");
+    Qemu rival = Qemu.on(two, "first-of-both").boot(targetOf(link));
+    Qemu guest = Qemu.on(one, "both").boot("/srv/both").is(RUNNING, "/srv/both", link);
+    eventually(".*SPLIT_BRAIN both: .* same disk as .*", this::problems);
+    rival.end();
+    eventually("false", () -> String.valueOf(problems().contains("SPLIT_BRAIN both")));
+    guest.end();
+  }
+
+  @Test
+  void theNextDaemonKeepsTheLeaseOfAFileThatItsPathNoLongerLeadsTo() throws Exception {
+    String link = linkTo("unlinked");
+    Path leases = directory.resolve("leases");
+    try (TestHost five = host(5, leases)) {
+      Qemu guest = Qemu.on(five, "unlinked").boot(link);
+      five.stopLeases();
+      Files.delete(Path.of(link));
+      try (DiskLeases next =
+          five.leases(
+              five.cluster, TestHost.config(leases, new TestHost.Setting(5, true, false)))) {
+        next.start();
+        next.acquire(guest.guest(), new Wanted.Disk(link, false));
+        next.release(guest.guest(), new Wanted.DiskKey(link));
+        assertThat(start(two, "heir", targetOf(link))).contains(InUse.byGuest("unlinked"));
+      }
+    }
+  }
+
+  /** A host of an earlier version, or the file server itself, knows a disk only by its path. */
+  @ParameterizedTest
+  @CsvSource({"true, true", "true, false", "false, true"})
+  void aGuestMigratesWhicheverHostKnowsTheIdentityOfItsDisk(
+      boolean sourceKnows, boolean destinationKnows) throws Exception {
+    String name = "known-" + sourceKnows + "-" + destinationKnows;
+    String link = linkTo(name);
+    setTarget(link, sourceKnows);
+    Qemu source = Qemu.on(one, name).boot(link);
+    setTarget(link, destinationKnows);
+    Qemu destination = destination(name, link);
+    switchOver(source, link);
+    assertThat(destination.is(RECEIVED, link).acquire(link)).isEqualTo(GRANTED);
+    destination.is(RUNNING, link);
+    source.end();
+
+    List<HoldMode> modes = Collections.nCopies(destinationKnows ? 2 : 1, HoldMode.EXCLUSIVE);
+    eventually(Pattern.quote(modes.toString()), () -> destination.modes().toString());
+    if (destinationKnows) {
+      assertThat(start(three, "third", targetOf(link))).contains(InUse.byGuest(name));
+    }
+  }
+
+  private static void setTarget(String link, boolean exists) throws IOException {
+    Path target = Path.of(targetOf(link));
+    if (exists) {
+      Files.writeString(target, "");
+    } else {
+      Files.deleteIfExists(target);
+    }
   }
 
   // ---- migrations ----
