@@ -6,7 +6,8 @@ Module: Leasehold
 About: Syntax
   libvirt's .conf syntax. Accepted is what libvirt accepts, except a carriage
   return alone in the place of a line feed, and triple quotes around text that
-  has quotes.
+  has quotes. Also yes, no and the like, and a number with units but without
+  spaces. Other strings need their quotes, and a byte order mark is refused.
 
 About: Tree
   KEY = VALUE, strings without their quotes. A comment behind a value is a
@@ -51,6 +52,8 @@ module Leasehold =
   let triple   = del /"""/ "\"\"\"" . store lines . del /"""/ "\"\"\""
   let bool     = store /\+?0*[01]/
   let number   = store /\+?[0-9]+/
+  let switch   = store /\+?0*[01]|yes|no|on|off|true|false/
+  let amount   = /[0-9][0-9.]*[A-Za-z%][0-9A-Za-z.]*/
   let word (w:regexp) = square (del /["']/ "\"") (store w) (del /["']/ "\"")
 
   let path     = [ seq "path" . square (del /["']/ "\"") (store no_quote) (del /["']/ "\"") ]
@@ -80,8 +83,12 @@ module Leasehold =
                   | /metrics_listen|metrics_names|restart_first|local_directories/
                   | /witness_listen|migrate_uri|migrate_options/
 
+  let lists = /disk_lease_dir|local_directories|restart_first|fence_hosts/
+            | /metrics_names|migrate_options/
+
   let entry (e:lens) =
-      entry_of bools bool e
+      entry_of bools switch e
+    | entry_of own_numbers (store amount) e
     | entry_of (own_numbers | /host_id/) number e
     | entry_of /host_id/ (word /auto/) e
     | entry_of /lease_identity/ (word /path|canonical|device/) e
@@ -89,9 +96,9 @@ module Leasehold =
     | entry_of /migration_stream/ (word /encrypted|plain/) e
     | entry_of /restart_guests/ (word /none|chosen|autostart|all/) e
     | entry_of /watchdog/ (word /auto|wdmd|device|none/) e
-    | entry_of /disk_lease_dir/ (nothing | paths) e
-    | filled /disk_lease_dir/ e
-    | strings (own_texts - /disk_lease_dir/) e
+    | entry_of lists (nothing | paths) e
+    | filled lists e
+    | strings (own_texts - lists) e
 
   let lns = ( entry tail | comment | empty )*
 

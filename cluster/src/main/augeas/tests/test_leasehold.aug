@@ -81,3 +81,8 @@ metrics_names = \"kvm1\"
 
   test Leasehold.lns get "disk_lease_dir = [ \"/a\", '/b', ]\n" =
     { "disk_lease_dir" { "1" = "/a" } { "2" = "/b" } }
+
+  test Leasehold.lns get "auto_disk_leases = yes\nreboot_wait = 5m\nrestart_first = [\"a b\", 'c']\n" =
+    { "auto_disk_leases" = "yes" }
+    { "reboot_wait" = "5m" }
+    { "restart_first" { "1" = "a b" } { "2" = "c" } }

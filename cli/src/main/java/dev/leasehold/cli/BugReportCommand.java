@@ -133,7 +133,7 @@ final class BugReportCommand extends Subcommand {
   static String settingsIn(Path file) {
     try {
       StringJoiner lines = new StringJoiner("\n");
-      for (var setting : ConfFile.readOrEmpty(file).settings()) {
+      for (var setting : ConfFile.readOwnOrEmpty(file).settings()) {
         boolean isPublic = PUBLIC_KEYS.contains(setting.key());
         lines.add(setting.key() + " = " + (isPublic ? setting.value().shown() : OMITTED));
       }

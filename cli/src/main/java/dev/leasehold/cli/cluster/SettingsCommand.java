@@ -12,6 +12,7 @@ import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.ListSyntax;
 import dev.leasehold.cluster.config.OutageSettings;
 import dev.leasehold.cluster.config.RestartPolicy.Scope;
 import dev.leasehold.cluster.fault.LeaseFailure;
@@ -33,6 +34,7 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
@@ -46,6 +48,7 @@ import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -133,7 +136,11 @@ public final class SettingsCommand extends Subcommand implements Audited {
                 + "Run on each host: leasehold setup --mail ADDRESS "
                 + config.diskLeaseDir());
       }
-      set(config, key, operands.getLast(), terminal);
+      if (key == Key.RESTART_FIRST && !operands.getLast().equals(UNSET)) {
+        setRestartOrder(config, operands.getLast(), terminal);
+      } else {
+        set(config, key, operands.getLast(), terminal);
+      }
       if (operands.getLast().equals(UNSET)) {
         terminal.print("Each host goes back to the value in its own files.\n");
         ClusterSettings own = ClusterSettings.allOf(files.withoutClusterSettings().config());
@@ -158,11 +165,28 @@ public final class SettingsCommand extends Subcommand implements Audited {
   }
 
   private static void requireHaDefault(LeaseholdConfig config, String value) throws Failure {
-    if (List.of("none", UNSET).contains(value)) {
+    if (List.of("none", UNSET).contains(value.strip().toLowerCase(Locale.ROOT))) {
       throw new UsageException(
           "restart_guests is all, autostart or chosen. To turn HA off: leasehold ha off");
     }
     Configuration.requireCluster(config, "leasehold settings restart_guests");
+  }
+
+  private static void setRestartOrder(LeaseholdConfig config, String typed, Terminal terminal)
+      throws Failure {
+    RestartOrder order = inCluster(config, (_, _) -> RestartOrder.among(guestRecords(config)));
+    List<String> names = order.namesIn(typed);
+    set(config, Key.RESTART_FIRST, ListSyntax.GUESTS.format(names), terminal);
+    order
+        .warning(names)
+        .ifPresent(it -> terminal.printError("warning: " + it.cause() + "; " + it.remedy()));
+  }
+
+  /** A host with only locks keeps no records of guests. */
+  private static List<GuestRecord> guestRecords(LeaseholdConfig config) throws IOException {
+    return ClusterKey.exists(ClusterKey.FILE)
+        ? GuestStores.readOnly(config.diskLeaseDir()).records()
+        : List.of();
   }
 
   /** Changes one setting of the cluster, and waits until the hosts have taken its new value. */
@@ -314,7 +338,7 @@ public final class SettingsCommand extends Subcommand implements Audited {
     } catch (ConfException e) {
       throw new UsageException(Printable.line(e.message()));
     }
-    terminal.print(announcement(key, value));
+    terminal.print(announcement(key, after.values().getOrDefault(key, UNSET)));
     if (key == Key.ISOLATION_TOLERANCE && !after.fireTimeout().equals(before.fireTimeout())) {
       terminal.print(
           "With it, the cluster's watchdog_fire_timeout is %s now.\n"
@@ -384,7 +408,9 @@ public final class SettingsCommand extends Subcommand implements Audited {
 
   /** Returns the line that confirms a new value, and says what it means for HA. */
   private static String announcement(Key key, String value) {
-    String line = "The cluster's %s is now %s.".formatted(key.text(), value);
+    boolean isList = key == Key.RESTART_FIRST && !value.equals(UNSET);
+    String shown = isList ? RestartOrder.quoted(ListSyntax.GUESTS.parse(value)) : value;
+    String line = "The cluster's %s is now %s.".formatted(key.text(), shown);
     return key == Key.RESTART_GUESTS
         ? line + " " + describeHaDefault(Scope.of(value))
         : line + "\n";

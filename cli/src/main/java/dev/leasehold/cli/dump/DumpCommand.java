@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.dump;
 
+import dev.leasehold.cluster.config.Values;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
@@ -42,7 +43,7 @@ public final class DumpCommand extends Subcommand {
       names = "--offset",
       paramLabel = "BYTES",
       description = "The offset of the area in FILE. Default: 0.")
-  long offset;
+  String offsetText = "0";
 
   @Option(names = "--json", description = JSON_HELP)
   boolean json;
@@ -52,6 +53,8 @@ public final class DumpCommand extends Subcommand {
 
   @Override
   public int run(Terminal terminal) throws Failure {
+    String mistake = "--offset " + offsetText + ": expected bytes, or a size with K, M or G";
+    long offset = Values.size(offsetText, 1).orElseThrow(() -> new UsageException(mistake));
     Bounds.check("--offset", offset, 0, Long.MAX_VALUE / 2, "bytes");
     if (offset % 512 != 0) {
       throw new UsageException(

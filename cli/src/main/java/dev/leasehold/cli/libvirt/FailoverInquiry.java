@@ -2,6 +2,7 @@
 package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.cli.cluster.GuestStores;
+import dev.leasehold.cli.cluster.RestartOrder;
 import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.HostRecord;
@@ -182,6 +183,9 @@ public final class FailoverInquiry {
         check = new FailoverCheck(facts);
       }
       findings.addAll(check.findings());
+      RestartOrder.among(facts.records())
+          .warning(config.restarts().first())
+          .ifPresent(findings::add);
       CpuDifferences.notice(cpus(facts), Virsh.at(config.libvirtUri())::baseline)
           .ifPresent(findings::add);
       findings.addAll(connectionFaults(facts, config, terminal));

@@ -12,6 +12,7 @@ import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.Table;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.Values;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
@@ -126,14 +127,12 @@ public final class HaCommand extends Subcommand implements Audited {
   }
 
   private static Optional<Boolean> choiceOf(String word) throws UsageException {
-    return switch (word) {
-      case "on" -> Optional.of(true);
-      case "off" -> Optional.of(false);
-      case "default" -> Optional.empty();
-      default ->
-          throw new UsageException(
-              "HA of a guest is on, off or default, and not \"" + Printable.line(word) + "\"");
-    };
+    Optional<Boolean> choice = Values.bool(word);
+    if (choice.isEmpty() && !word.equals("default")) {
+      throw new UsageException(
+          "HA of a guest is on, off or default, and not \"" + Printable.line(word) + "\"");
+    }
+    return choice;
   }
 
   private void change(LeaseholdConfig config, GuestStore store, Terminal terminal)

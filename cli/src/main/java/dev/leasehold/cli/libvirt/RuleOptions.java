@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cluster.config.ListSyntax;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -87,6 +88,9 @@ final class RuleOptions {
     if (areOfGuest() && !hasGuest) {
       throw new UsageException("--only, --together and --apart need a GUEST");
     }
+    if (only.isPresent() && ListSyntax.HOSTS.parse(only.get()).isEmpty()) {
+      throw new UsageException("--only needs the names of hosts, or \"none\" to end the rule");
+    }
     if (Stream.of(together, apart).flatMap(Optional::stream).anyMatch(it -> !it.matches(GROUP))) {
       throw new UsageException("the name of a group has only letters, digits and ._-");
     }
@@ -97,8 +101,8 @@ final class RuleOptions {
       throws Failure, IOException {
     List<String> hosts = new ArrayList<>();
     if (only.isPresent() && !only.get().equals(NONE)) {
-      for (String host : only.get().split(",", -1)) {
-        hosts.add(HomeCommand.known(host.strip(), new Homes(facts)));
+      for (String host : ListSyntax.HOSTS.parse(only.get())) {
+        hosts.add(HomeCommand.known(host, new Homes(facts)));
       }
     }
     UnaryOperator<PlacementRules> change =

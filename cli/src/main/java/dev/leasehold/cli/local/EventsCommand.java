@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.local;
 
+import dev.leasehold.cluster.config.Values;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -8,7 +9,6 @@ import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Bounds;
-import dev.leasehold.console.args.DurationConverter;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.daemon.files.DaemonEvent;
@@ -175,7 +175,7 @@ public final class EventsCommand extends Subcommand {
 
   private static Instant since(String text) throws UsageException {
     Instant now = HostPorts.clock().wallTime();
-    Optional<Duration> ago = DurationConverter.parse(text);
+    Optional<Duration> ago = Values.duration(text);
     if (ago.isPresent()) {
       Bounds.check("--since", ago, 0, MAX_AGE_SECONDS);
       return now.minus(ago.get());

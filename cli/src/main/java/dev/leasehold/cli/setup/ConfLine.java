@@ -3,12 +3,12 @@ package dev.leasehold.cli.setup;
 
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
+import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,17 +16,21 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 
 /**
  * A key in a configuration file that {@code leasehold setup} changes. The old line stays as a
- * comment above the new one, so that it can be restored.
+ * comment above the new one, so that it can be restored. All other lines keep their bytes.
  *
  * @param file a file in libvirt's syntax; may be missing
  * @param subject the word by which the comment refers to the key. Two keys that are changed in one
  *     file need different words
  */
 record ConfLine(Path file, String key, String subject) {
+  /** UTF-8's byte order mark, with one character for each byte. */
+  private static final String BOM = "\u00ef\u00bb\u00bf";
+
+  private static final Pattern AFTER_LINE = Pattern.compile("(?<=\n|\r(?!\n)|\\A" + BOM + ")");
+
   /** The first key that is changed in a file. */
   ConfLine(Path file, String key) {
     this(file, key, "this");
@@ -44,10 +48,16 @@ record ConfLine(Path file, String key, String subject) {
   /** The value of the key; empty if it is not set. */
   Optional<String> value() throws Failure {
     try {
-      return ConfFile.read(file).flatMap(found -> found.text(key));
+      return ConfFile.read(file, syntax()).flatMap(found -> found.text(key));
     } catch (ConfException e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, e.message());
     }
+  }
+
+  private ConfFile.Syntax syntax() {
+    return file.startsWith(ConfigFiles.LIBVIRT) && !file.equals(ConfigFiles.LEASEHOLD)
+        ? ConfFile.Syntax.LIBVIRT
+        : ConfFile.Syntax.LEASEHOLD;
   }
 
   /** Whether the key has this value. */
@@ -63,13 +73,24 @@ record ConfLine(Path file, String key, String subject) {
    */
   void set(String value) throws Failure {
     byte[] bytes = (key + " = \"" + value + "\"").getBytes(StandardCharsets.UTF_8);
+    List<String> old = restored();
+    String end = old.stream().anyMatch(line -> line.endsWith("\r\n")) ? "\r\n" : "\n";
     List<String> lines = new ArrayList<>();
-    restored().forEach(old -> lines.add(isSetting(old) ? before() + old : old));
-    if (lines.stream().noneMatch(old -> old.startsWith(before()))) {
-      lines.add(notSet());
+    boolean isInList = false;
+    for (String line : old) {
+      boolean isOfKey = isInList || isSetting(line);
+      lines.add(isOfKey ? before() + line : line);
+      isInList =
+          (isInList || (isOfKey && line.matches("(?s)[^=]*=\\s*\\[.*"))) && !line.contains("]");
+    }
+    if (!old.isEmpty() && !old.getLast().endsWith("\n")) {
+      lines.add(end);
+    }
+    if (lines.stream().noneMatch(line -> line.startsWith(before()))) {
+      lines.add(notSet() + end);
     }
     // read() decodes the other lines in this charset, which keeps every byte.
-    lines.add(new String(bytes, StandardCharsets.ISO_8859_1));
+    lines.add(new String(bytes, StandardCharsets.ISO_8859_1) + end);
     requireSet(lines, value);
     write(lines);
   }
@@ -79,10 +100,10 @@ record ConfLine(Path file, String key, String subject) {
    * several settings, of which the first counts.
    */
   private void requireSet(List<String> lines, String value) throws Failure {
-    byte[] content = String.join("\n", lines).getBytes(StandardCharsets.ISO_8859_1);
+    byte[] content = String.join("", lines).getBytes(StandardCharsets.ISO_8859_1);
     String why = "another line sets it, or the value has a character that is not allowed";
     try {
-      if (ConfFile.parse(file.toString(), content).text(key).equals(Optional.of(value))) {
+      if (ConfFile.parse(file.toString(), content, syntax()).text(key).equals(Optional.of(value))) {
         return;
       }
     } catch (ConfException e) {
@@ -106,7 +127,7 @@ record ConfLine(Path file, String key, String subject) {
   private List<String> restored() throws Failure {
     return isOurs()
         ? read().stream()
-            .filter(line -> !isSetting(line) && !line.equals(notSet()))
+            .filter(line -> !isSetting(line) && !line.stripTrailing().equals(notSet()))
             .map(line -> line.startsWith(before()) ? line.substring(before().length()) : line)
             .toList()
         : read();
@@ -116,9 +137,12 @@ record ConfLine(Path file, String key, String subject) {
     return Pattern.compile("\\s*" + key + "\\s*=").matcher(line).lookingAt();
   }
 
+  /** Returns the lines with their line ends. A byte order mark is an element of its own. */
   private List<String> read() throws Failure {
     try {
-      return Files.exists(file) ? Files.readAllLines(file, StandardCharsets.ISO_8859_1) : List.of();
+      byte[] bytes = Files.exists(file) ? ConfFile.bytesOf(file) : new byte[0];
+      String text = new String(bytes, StandardCharsets.ISO_8859_1);
+      return AFTER_LINE.splitAsStream(text).filter(line -> !line.isEmpty()).toList();
     } catch (IOException e) {
       throw failure(e);
     }
@@ -127,10 +151,7 @@ record ConfLine(Path file, String key, String subject) {
   /** Replaces the file as a whole, so that a power cut leaves the old lines or the new ones. */
   private void write(List<String> lines) throws Failure {
     try {
-      String text = lines.stream().map(line -> line + "\n").collect(Collectors.joining());
-      if (!StandardCharsets.ISO_8859_1.newEncoder().canEncode(text)) {
-        throw new CharacterCodingException();
-      }
+      String text = String.join("", lines);
       AtomicFile.replaceKeepingAttributes(file, text.getBytes(StandardCharsets.ISO_8859_1));
     } catch (IOException e) {
       throw failure(e);

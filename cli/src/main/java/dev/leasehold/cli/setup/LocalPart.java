@@ -2,6 +2,7 @@
 package dev.leasehold.cli.setup;
 
 import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.ListSyntax;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -15,7 +16,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -58,7 +58,7 @@ final class LocalPart {
       String question =
           "%s looks local, so its guests could run without the shared storage.\nAnswer yes only if no other host can reach its files or a replica of them. Is it local? [y/N] "
               .formatted(Printable.line(directory));
-      if (directory.matches("\\S+")
+      if (ListSyntax.PATHS.canHold(directory)
           && confirmed.stream().noneMatch(Path.of(directory)::startsWith)
           && ask.apply(question).filter(Terminal::isYes).isPresent()) {
         confirmed.add(directory);
@@ -72,7 +72,9 @@ final class LocalPart {
     if (given.isEmpty() || !Files.exists(Path.of(directory))) {
       return Optional.of("missing");
     }
-    return directory.matches("\\S+") ? Optional.empty() : Optional.of("named with a space");
+    return ListSyntax.PATHS.canHold(directory)
+        ? Optional.empty()
+        : Optional.of("named so that local_directories would take it for a list");
   }
 
   static void addTo(Plan plan, SiteSurvey site, List<String> confirmed, List<String> proposed) {
@@ -85,8 +87,9 @@ final class LocalPart {
     }
     if (!confirmed.isEmpty()) {
       String all =
-          Stream.concat(site.config().localDirectories().stream(), confirmed.stream())
-              .collect(Collectors.joining(" "));
+          ListSyntax.PATHS.format(
+              Stream.concat(site.config().localDirectories().stream(), confirmed.stream())
+                  .toList());
       plan.step(
           "guests in %s are local: from their next start on, they need no lease store and have no HA (%s)"
               .formatted(String.join(", ", confirmed), site.machine().conf()),

@@ -4,6 +4,7 @@ package dev.leasehold.cli.setup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -40,6 +41,27 @@ class ConfLineTest {
     try (var files = Files.list(directory)) {
       assertThat(files).containsExactly(file);
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "vnc_password = \"Müller\"\nmax_core = 18446744073709551615\n",
+        "a = 1\r\nkey = \"old\"\r\n# mixed\nb = 2\r\n",
+        "\u00ef\u00bb\u00bfkey = \"old\"\n",
+        "key = [\n  \"/a\",\n  \"/b\"\n]\nb = [1]\n"
+      })
+  void everyOtherByteStays(String text) throws Exception {
+    byte[] before = text.getBytes(StandardCharsets.ISO_8859_1);
+    Path file = Files.write(directory.resolve("any.conf"), before);
+    ConfLine line = new ConfLine(file, "key");
+    line.set("other");
+    line.set("new");
+    assertThat(line.value()).contains("new");
+    String changed = Files.readString(file, StandardCharsets.ISO_8859_1);
+    assertThat(changed.replace("# Before \"leasehold setup\" this was: ", "")).startsWith(text);
+    line.restore();
+    assertThat(file).hasBinaryContent(before);
   }
 
   @ParameterizedTest

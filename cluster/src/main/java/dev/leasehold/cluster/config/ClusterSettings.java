@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /**
  * The settings that must be the same on all hosts. They are kept once, as a record in the lease
@@ -72,7 +73,7 @@ public record ClusterSettings(
   private static final String BEFORE_FAST = "fire_timeout_before_fast_failover";
 
   /** The form of {@code restart_first}, which must fit into a record of a lease device. */
-  private static final Pattern GUEST_NAMES = Pattern.compile("[^\\p{Cc}]{0,800}");
+  private static final Pattern GUEST_NAMES = Pattern.compile("[^\\p{Cc}/]{0,800}");
 
   /** Copies the collections. */
   public ClusterSettings {
@@ -103,7 +104,7 @@ public record ClusterSettings(
     all.put(Key.REBOOT_WAIT, Long.toString(config.maintenance().rebootWait().toSeconds()));
     all.put(Key.OUTAGE_TOLERANCE, Long.toString(config.outages().tolerance().toSeconds()));
     all.put(Key.ISOLATION_TOLERANCE, Long.toString(config.outages().isolation().toSeconds()));
-    all.put(Key.RESTART_FIRST, String.join(" ", config.restarts().first()));
+    all.put(Key.RESTART_FIRST, ListSyntax.GUESTS.format(config.restarts().first()));
     all.put(Key.RESTART_WAIT, Long.toString(config.restarts().groupWait().toSeconds()));
     all.put(Key.MEMORY_OVERCOMMIT, Integer.toString(config.restarts().overcommit()));
     all.put(Key.MIGRATION_STREAM, config.maintenance().isStreamPlain() ? "plain" : "encrypted");
@@ -116,7 +117,7 @@ public record ClusterSettings(
     ClusterSettings settings = NONE;
     try {
       for (Key key : KEYS) {
-        settings = settings.with(key, fields.find(key.text()));
+        settings = settings.with(key, fields.find(key.text()).map(it -> fromRecord(key, it)));
       }
       ClusterSettings former = NONE.with(Key.WATCHDOG_FIRE_TIMEOUT, fields.find(BEFORE_FAST));
       return new ClusterSettings(
@@ -129,6 +130,25 @@ public record ClusterSettings(
     }
   }
 
+  /**
+   * Converts a value to its form in the record. Spaces separate the names of {@code restart_first}
+   * there, so a space inside a name is stored as a slash, which libvirt allows in no name. Version
+   * 0.7.0 passes that form on unchanged, whereas it would drop commas.
+   */
+  private static String forRecord(Key key, String value) {
+    if (key != Key.RESTART_FIRST) {
+      return value;
+    }
+    return ListSyntax.GUESTS.parse(value).stream()
+        .map(name -> name.replace(' ', '/'))
+        .collect(Collectors.joining(" "));
+  }
+
+  /** The reverse of {@link #forRecord}. */
+  private static String fromRecord(Key key, String value) {
+    return key == Key.RESTART_FIRST ? value.replace(' ', ',').replace('/', ' ') + "," : value;
+  }
+
   /** Replaces the settings in the records of the lease store, without a seal. */
   public void write(Records store) throws IOException {
     store.replace(RECORD, KIND.encode(fields()));
@@ -137,7 +157,7 @@ public record ClusterSettings(
   /** Returns the fields of the record. */
   public Fields fields() {
     Fields fields = new Fields();
-    values.forEach((key, value) -> fields.put(key.text(), value));
+    values.forEach((key, value) -> fields.put(key.text(), forRecord(key, value)));
     fireTimeoutBeforeFast.ifPresent(seconds -> fields.put(BEFORE_FAST, seconds));
     mutes.forEach(mute -> fields.put(MUTE, mute.text()));
     return serial == 0 ? fields : fields.put(SERIAL, serial);
@@ -237,7 +257,7 @@ public record ClusterSettings(
         throw new ConfException(
             SOURCE, key.text() + " = " + parsed.shown() + ": expected " + key.type().accepted());
       }
-      next.put(key, normalized(key, parsed, value.get()));
+      next.put(key, normalized(parsed));
     }
     return new ClusterSettings(
         next,
@@ -285,24 +305,26 @@ public record ClusterSettings(
   /**
    * Converts a valid value to the form in which hosts publish it, so that the two can be compared.
    */
-  private static String normalized(Key key, ConfValue parsed, String text) throws ConfException {
-    if (key != Key.RESTART_FIRST) {
-      return parsed instanceof ConfValue.IntegerValue whole ? Long.toString(whole.value()) : text;
-    }
-    String names = String.join(" ", ConfigValues.tokenize(text));
-    if (!GUEST_NAMES.matcher(names).matches()) {
+  private static String normalized(ConfValue parsed) throws ConfException {
+    return switch (parsed) {
+      case ConfValue.IntegerValue(long number, boolean _) -> Long.toString(number);
+      case ConfValue.Text(String text) -> text;
+      case ConfValue.Items names -> guestNames(names.texts());
+    };
+  }
+
+  private static String guestNames(List<String> names) throws ConfException {
+    if (!GUEST_NAMES.matcher(String.join(" ", names)).matches()) {
       throw new ConfException(
           SOURCE,
-          "restart_first: expected at most 800 characters, and no control characters; * in a name"
-              + " stands for any text");
+          "restart_first: expected at most 800 characters, without control characters and"
+              + " slashes; * in a name stands for any text");
     }
-    return names;
+    return ListSyntax.GUESTS.format(names);
   }
 
   static ConfValue parsed(Key key, String value) {
-    return key != Key.RESTART_FIRST && value.matches("[0-9]{1,9}")
-        ? new ConfValue.IntegerValue(Long.parseLong(value), false)
-        : new ConfValue.Text(value);
+    return key.type().plain(new ConfValue.Text(value));
   }
 
   /** The cluster's {@code watchdog_fire_timeout} in seconds, if it sets one. */

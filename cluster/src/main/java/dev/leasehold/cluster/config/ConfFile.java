@@ -3,6 +3,7 @@ package dev.leasehold.cluster.config;
 
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -19,10 +20,20 @@ import java.util.Optional;
  */
 public record ConfFile(String name, List<Setting> settings) {
   /** The size of the largest file that libvirt reads, in bytes. */
-  private static final long MAX_BYTES = 10L << 20;
+  private static final int MAX_BYTES = 10 << 20;
 
-  private static final ParsedFiles<Optional<ConfFile>> FILES =
+  private static final ParsedFiles<Optional<ConfFile>> LIBVIRT_FILES =
       new ParsedFiles<>(InstantSource.system());
+  private static final ParsedFiles<Optional<ConfFile>> OWN_FILES =
+      new ParsedFiles<>(InstantSource.system());
+
+  /** Whose file it is, which decides what it may contain. */
+  public enum Syntax {
+    /** Exactly what libvirt reads. */
+    LIBVIRT,
+    /** Also a byte order mark, only blank lines, and values such as yes or 5m without quotes. */
+    LEASEHOLD
+  }
 
   /**
    * One assignment.
@@ -60,13 +71,24 @@ public record ConfFile(String name, List<Setting> settings) {
     return new ConfFile(name, List.of());
   }
 
+  /** Parses the bytes of a file of libvirt. */
+  public static ConfFile parse(String name, byte[] content) throws ConfException {
+    return parse(name, content, Syntax.LIBVIRT);
+  }
+
   /**
    * Parses bytes.
    *
    * @throws ConfException with the line and libvirt's words for what is wrong
    */
-  public static ConfFile parse(String name, byte[] content) throws ConfException {
-    return new ConfFile(name, new ConfParser(name, content).parse());
+  public static ConfFile parse(String name, byte[] content, Syntax syntax) throws ConfException {
+    List<ConfParser.Assignment> all = new ConfParser(name, content, syntax).parse();
+    return new ConfFile(name, all.stream().map(ConfParser.Assignment::setting).toList());
+  }
+
+  /** Reads a file of libvirt. */
+  public static Optional<ConfFile> read(Path file) throws ConfException {
+    return read(file, Syntax.LIBVIRT);
   }
 
   /**
@@ -75,17 +97,15 @@ public record ConfFile(String name, List<Setting> settings) {
    * @return empty if there is no such file
    * @throws ConfException if it cannot be read or parsed
    */
-  public static Optional<ConfFile> read(Path file) throws ConfException {
-    return FILES.read(file, ConfFile::readAnew);
+  public static Optional<ConfFile> read(Path file, Syntax syntax) throws ConfException {
+    return (syntax == Syntax.LIBVIRT ? LIBVIRT_FILES : OWN_FILES)
+        .read(file, path -> readAnew(path, syntax));
   }
 
-  private static Optional<ConfFile> readAnew(Path file) throws ConfException {
+  private static Optional<ConfFile> readAnew(Path file, Syntax syntax) throws ConfException {
     String name = file.toString();
     try {
-      if (Files.exists(file) && Files.size(file) > MAX_BYTES) {
-        throw new ConfException(name, "the file is longer than 10 MiB");
-      }
-      return Optional.of(parse(name, Files.readAllBytes(file)));
+      return Optional.of(parse(name, bytesOf(file), syntax));
     } catch (NoSuchFileException e) {
       return Optional.empty();
     } catch (AccessDeniedException e) {
@@ -95,8 +115,28 @@ public record ConfFile(String name, List<Setting> settings) {
     }
   }
 
-  /** Like {@link #read}, but a missing file counts as an empty one. */
+  /**
+   * Reads any configuration file.
+   *
+   * @throws IOException also if it is too long, as a device without an end is
+   */
+  public static byte[] bytesOf(Path file) throws IOException {
+    try (InputStream in = Files.newInputStream(file)) {
+      byte[] bytes = in.readNBytes(MAX_BYTES + 1);
+      if (bytes.length > MAX_BYTES) {
+        throw new IOException("it is longer than 10 MiB, which no configuration file is");
+      }
+      return bytes;
+    }
+  }
+
+  /** Reads a file of libvirt; a missing file counts as an empty one. */
   public static ConfFile readOrEmpty(Path file) throws ConfException {
     return read(file).orElseGet(() -> empty(file.toString()));
+  }
+
+  /** Reads a file of Leasehold; a missing file counts as an empty one. */
+  public static ConfFile readOwnOrEmpty(Path file) throws ConfException {
+    return read(file, Syntax.LEASEHOLD).orElseGet(() -> empty(file.toString()));
   }
 }

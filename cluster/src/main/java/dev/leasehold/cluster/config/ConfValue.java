@@ -2,6 +2,7 @@
 package dev.leasehold.cluster.config;
 
 import java.util.List;
+import java.util.stream.Collectors;
 
 /** A value of a {@code .conf} file. */
 public sealed interface ConfValue {
@@ -10,7 +11,8 @@ public sealed interface ConfValue {
     return switch (this) {
       case IntegerValue(long value, boolean _) -> Long.toString(value);
       case Text(String value) -> "\"" + value + "\"";
-      case Items _ -> "a list";
+      case Items(List<ConfValue> values) ->
+          values.stream().map(ConfValue::shown).collect(Collectors.joining(", ", "[", "]"));
     };
   }
 
@@ -23,9 +25,17 @@ public sealed interface ConfValue {
    */
   record IntegerValue(long value, boolean negative) implements ConfValue {}
 
-  /** A string; there are no escapes. */
+  /**
+   * A string; there are no escapes. Bytes that are not UTF-8 are replaced by U+FFFD. A number that
+   * does not fit into a {@code long} is a string, too.
+   */
   record Text(String value) implements ConfValue {}
 
   /** A list. */
-  record Items(List<ConfValue> values) implements ConfValue {}
+  record Items(List<ConfValue> values) implements ConfValue {
+    /** Returns the items that are strings. */
+    List<String> texts() {
+      return values.stream().filter(Text.class::isInstance).map(it -> ((Text) it).value()).toList();
+    }
+  }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.config;
 
+import dev.leasehold.cluster.config.ConfFile.Syntax;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
 import java.nio.file.Files;
@@ -109,10 +110,18 @@ public final class ConfigFiles {
    * @throws ConfException with the file, the line, the key and the accepted values
    */
   public static ConfigFiles read(Path ours, Path original) throws ConfException {
-    Path commands = privateFileOf(ours);
+    return read(ours, ConfFile.readOwnOrEmpty(ours), original);
+  }
+
+  /**
+   * Reads the other files. The private file must be read after {@code ours}, or a command that
+   * {@link PrivateCommands} moves right now could be missed in both.
+   */
+  private static ConfigFiles read(Path path, ConfFile ours, Path original) throws ConfException {
+    Path commands = privateFileOf(path);
     return new ConfigFiles(
-        Files.isReadable(commands) ? ConfFile.read(commands) : Optional.empty(),
-        ConfFile.readOrEmpty(ours),
+        Files.isReadable(commands) ? ConfFile.read(commands, Syntax.LEASEHOLD) : Optional.empty(),
+        ours,
         ConfFile.readOrEmpty(original),
         Set.of());
   }
@@ -127,10 +136,10 @@ public final class ConfigFiles {
 
   /** Like {@link #read}, but Leasehold's file must exist, because the user has named it. */
   public static ConfigFiles readNamed(Path ours, Path original) throws ConfException {
-    if (ConfFile.read(ours).isEmpty()) {
-      throw new ConfException(ours.toString(), "there is no such file");
-    }
-    return read(ours, original);
+    ConfFile file =
+        ConfFile.read(ours, Syntax.LEASEHOLD)
+            .orElseThrow(() -> new ConfException(ours.toString(), "there is no such file"));
+    return read(ours, file, original);
   }
 
   /** Reads the files at their default paths. */
@@ -146,7 +155,7 @@ public final class ConfigFiles {
   public static ConfigFiles readUsualWithoutOwner() throws ConfException {
     return new ConfigFiles(
         Optional.empty(),
-        ConfFile.readOrEmpty(LEASEHOLD),
+        ConfFile.readOwnOrEmpty(LEASEHOLD),
         ConfFile.readOrEmpty(QEMU_SANLOCK),
         Set.of(Key.USER, Key.GROUP));
   }
@@ -237,7 +246,9 @@ public final class ConfigFiles {
         remarks.add(
             place + ": " + name + " is ignored: " + place(key.get()).orElse("") + " overrides it");
       } else if (key.isPresent()) {
-        found.put(key.get(), new Found(place, setting.value()));
+        // libvirt's file must mean to us only what it means to libvirt.
+        ConfValue value = original ? setting.value() : key.get().type().plain(setting.value());
+        found.put(key.get(), new Found(place, value));
       } else if (name.equals(Key.RETIRED)) {
         remarks.add(place + ": " + Key.RETIRED_NOTICE + "; remove the line");
       } else if (!original) {

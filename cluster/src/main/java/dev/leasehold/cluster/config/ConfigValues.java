@@ -18,8 +18,6 @@ import java.util.stream.Stream;
 final class ConfigValues {
   private static final int DEFAULT_IO_TIMEOUT = 10;
   private static final int DEFAULT_MIN_HOSTS = 14;
-  private static final Pattern SPACES = Pattern.compile("\\s+");
-  private static final Pattern SPACES_AND_COMMAS = Pattern.compile("[\\s,]+");
 
   /**
    * The form that a text value must have. An empty text always passes.
@@ -67,11 +65,7 @@ final class ConfigValues {
 
   LeaseholdConfig config() throws ConfException {
     for (Map.Entry<Key, ConfigFiles.Found> one : found.entrySet()) {
-      ConfValue value = one.getValue().value();
-      KeyType type = one.getKey().type();
-      if (!type.accepts().test(value)) {
-        throw fault(one.getKey(), value.shown() + ": expected " + type.accepted());
-      }
+      check(one.getKey(), one.getValue());
     }
     for (Map.Entry<Key, Form> one : FORMS.entrySet()) {
       Form form = one.getValue();
@@ -105,21 +99,41 @@ final class ConfigValues {
         served(Key.VIRTLOCKD_SOCKET, "/run/libvirt/virtlockd-sock"),
         text(Key.LIBVIRT_URI).orElse("qemu:///system"),
         text(Key.FENCE_COMMAND).filter(command -> !command.isBlank()),
-        tokens(Key.FENCE_HOSTS),
+        list(Key.FENCE_HOSTS),
         text(Key.NOTIFY_MAIL).filter(address -> !address.isEmpty()),
         text(Key.NOTIFY_COMMAND).filter(command -> !command.isBlank()),
         served(Key.METRICS_LISTEN, ""),
-        tokens(Key.METRICS_NAMES),
+        list(Key.METRICS_NAMES),
         restarts(),
-        split(text(Key.LOCAL_DIRECTORIES).orElse("")),
+        list(Key.LOCAL_DIRECTORIES),
         outages(),
         maintenance());
+  }
+
+  private static void check(Key key, ConfigFiles.Found found) throws ConfException {
+    ConfValue value = found.value();
+    KeyType type = key.type();
+    if (value.shown().contains("\uFFFD")) { // the replacement character
+      throw new ConfException(
+          found.place(), key.text() + " has text that is not UTF-8; save the file as UTF-8");
+    }
+    if (type.accepts().test(value)) {
+      return;
+    }
+    // Only the values of libvirt's file can still be made plain here.
+    ConfValue plain = type.plain(value);
+    String remedy =
+        plain.equals(value)
+            ? "expected " + type.accepted()
+            : "libvirt reads this file too, and needs a plain number: write " + plain.shown();
+    String shown = key.isPrivate() ? "" : " = " + value.shown();
+    throw new ConfException(found.place(), key.text() + shown + ": " + remedy);
   }
 
   private RestartPolicy restarts() {
     return new RestartPolicy(
         RestartPolicy.Scope.of(text(Key.RESTART_GUESTS).orElse("none")),
-        tokens(Key.RESTART_FIRST),
+        list(Key.RESTART_FIRST),
         duration(Key.RESTART_WAIT, Duration.ZERO),
         number(Key.RESTART_RESERVE).orElse(RestartPolicy.DEFAULT.reserve()),
         number(Key.MEMORY_OVERCOMMIT).orElse(RestartPolicy.DEFAULT.overcommit()));
@@ -130,7 +144,9 @@ final class ConfigValues {
     return new MaintenanceSettings(
         duration(Key.REBOOT_WAIT, defaultValue.rebootWait()),
         text(Key.MIGRATE_URI).filter(uri -> !uri.isEmpty()).orElse(defaultValue.migrateUri()),
-        text(Key.MIGRATE_OPTIONS).map(ConfigValues::split).orElse(defaultValue.migrateOptions()),
+        found.containsKey(Key.MIGRATE_OPTIONS)
+            ? list(Key.MIGRATE_OPTIONS)
+            : defaultValue.migrateOptions(),
         text(Key.MIGRATION_STREAM).equals(Optional.of("plain")));
   }
 
@@ -162,18 +178,8 @@ final class ConfigValues {
     return Optional.of(text(key).orElse(defaultValue)).filter(place -> !place.isEmpty());
   }
 
-  /** Splits at white space only, because a path or an option may contain a comma. */
-  private static List<String> split(String text) {
-    return SPACES.splitAsStream(text).filter(word -> !word.isEmpty()).toList();
-  }
-
-  private List<String> tokens(Key key) {
-    return tokenize(text(key).orElse(""));
-  }
-
-  /** Splits at white space and commas. */
-  static List<String> tokenize(String text) {
-    return SPACES_AND_COMMAS.splitAsStream(text).filter(word -> !word.isEmpty()).toList();
+  private List<String> list(Key key) {
+    return value(key, ConfValue.Items.class).flatMap(items -> items.texts().stream()).toList();
   }
 
   /**

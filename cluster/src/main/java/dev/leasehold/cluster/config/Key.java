@@ -16,38 +16,38 @@ public enum Key {
   DISK_LEASE_DIR(true, KeyType.PATH),
   HOST_ID(true, KeyType.whole(0, 2000).or("auto")),
   REQUIRE_LEASE_FOR_DISKS(true, KeyType.BOOL),
-  IO_TIMEOUT(true, KeyType.whole(0, 255)),
+  IO_TIMEOUT(true, KeyType.seconds(0, 255)),
   USER(true, KeyType.TEXT),
   GROUP(true, KeyType.TEXT),
-  LOCAL_DIRECTORIES(false, KeyType.ABSOLUTE_PATH_WORDS),
+  LOCAL_DIRECTORIES(false, KeyType.PATHS),
   LOST_LEASE_ACTION(false, KeyType.choice("poweroff", "kill")),
-  GRACE_PERIOD(false, KeyType.whole(0, 3600)),
+  GRACE_PERIOD(false, KeyType.seconds(0, 3600)),
   WATCHDOG(false, KeyType.choice("auto", "wdmd", "device", "none")),
   WATCHDOG_DEVICE(false, KeyType.PATH),
-  WATCHDOG_FIRE_TIMEOUT(false, KeyType.whole(1, 3600)),
+  WATCHDOG_FIRE_TIMEOUT(false, KeyType.seconds(1, 3600)),
   HOST_NAME(false, KeyType.TEXT),
   MIN_HOSTS(false, KeyType.whole(1, 2000)),
   SANLOCK_SOCKET(false, KeyType.TEXT),
   VIRTLOCKD_SOCKET(false, KeyType.TEXT),
   LIBVIRT_URI(false, KeyType.TEXT),
   FENCE_COMMAND(false, KeyType.TEXT),
-  FENCE_HOSTS(false, KeyType.TEXT),
+  FENCE_HOSTS(false, KeyType.HOSTS),
   RESTART_GUESTS(false, KeyType.choice("none", "chosen", "autostart", "all")),
-  RESTART_FIRST(false, KeyType.TEXT),
-  RESTART_WAIT(false, KeyType.whole(0, 3600)),
-  RESTART_RESERVE(false, KeyType.whole(0, 100_000_000)),
-  MEMORY_OVERCOMMIT(false, KeyType.whole(100, 10_000)),
-  REBOOT_WAIT(false, KeyType.whole(0, 86_400)),
+  RESTART_FIRST(false, KeyType.GUESTS),
+  RESTART_WAIT(false, KeyType.seconds(0, 3600)),
+  RESTART_RESERVE(false, KeyType.mebibytes(100_000_000)),
+  MEMORY_OVERCOMMIT(false, KeyType.percent(100, 10_000)),
+  REBOOT_WAIT(false, KeyType.seconds(0, 86_400)),
   MIGRATE_URI(false, KeyType.TEXT),
-  MIGRATE_OPTIONS(false, KeyType.TEXT),
+  MIGRATE_OPTIONS(false, KeyType.ARGUMENTS),
   MIGRATION_STREAM(false, KeyType.choice("encrypted", "plain")),
-  OUTAGE_TOLERANCE(false, KeyType.whole(0, 1800)),
-  ISOLATION_TOLERANCE(false, KeyType.whole(0, 1200)),
+  OUTAGE_TOLERANCE(false, KeyType.seconds(0, 1800)),
+  ISOLATION_TOLERANCE(false, KeyType.seconds(0, 1200)),
   WITNESS_LISTEN(false, KeyType.TEXT),
   NOTIFY_MAIL(false, KeyType.MAIL_ADDRESS),
   NOTIFY_COMMAND(false, KeyType.TEXT),
   METRICS_LISTEN(false, KeyType.TEXT),
-  METRICS_NAMES(false, KeyType.TEXT);
+  METRICS_NAMES(false, KeyType.HOSTS);
 
   /** An obsolete key that the Augeas lens for sanlock still has, and that the plugin ignores. */
   static final String OBSOLETE = "ignore_readonly_and_shared_disks";
@@ -64,7 +64,7 @@ public enum Key {
 
   private final boolean ofTheOriginal;
 
-  // A KeyType has only a text and a stateless predicate.
+  // A KeyType has only a text and stateless functions.
   @SuppressWarnings("ImmutableEnumChecker")
   private final KeyType type;
 

@@ -52,7 +52,7 @@ public final class LastStart {
     try {
       return Optional.of(
           ConfigFiles.of(
-              ConfFile.readOrEmpty(ConfigFiles.LEASEHOLD),
+              ConfFile.readOwnOrEmpty(ConfigFiles.LEASEHOLD),
               ConfFile.empty(ConfigFiles.QEMU_SANLOCK.toString())));
     } catch (ConfException e) {
       return Optional.empty();

@@ -74,6 +74,10 @@ public record RestartPolicy(
 
   /** Returns a guest's position in the order of restarts; the lowest is started first. */
   public int rank(String guest) {
+    // A single name with spaces, such as "Windows Server 2022", has the form of a list.
+    if (guest.contains(" ") && guest.equals(String.join(" ", first))) {
+      return 0;
+    }
     return IntStream.range(0, first.size())
         .filter(i -> matches(first.get(i), guest))
         .findFirst()
@@ -84,7 +88,7 @@ public record RestartPolicy(
    * Whether a name fits a pattern in which * stands for any text. Whoever can write to the storage
    * can choose the pattern, and a regular expression with many stars could run for years.
    */
-  private static boolean matches(String pattern, String name) {
+  public static boolean matches(String pattern, String name) {
     String[] parts = pattern.split("\\*", -1);
     if (parts.length == 1 || !name.startsWith(parts[0])) {
       return pattern.equals(name);

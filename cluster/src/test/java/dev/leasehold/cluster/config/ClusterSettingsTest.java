@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
 import java.nio.charset.StandardCharsets;
@@ -120,6 +121,36 @@ class ClusterSettingsTest {
     assertThat(files(own).config().restarts().first()).containsExactly("101");
     assertThatThrownBy(() -> remember(Key.RESTART_FIRST, "a" + (char) 27))
         .hasMessageContaining("control characters");
+  }
+
+  @Test
+  void theRecordHasOnlyFormsThatOlderHostsPassOnUnchanged() throws Exception {
+    ClusterSettings settings =
+        ClusterSettings.NONE
+            .with(Key.REBOOT_WAIT, Optional.of("5m"))
+            .with(Key.RESTART_FIRST, Optional.of("Windows Server 2022,db*"));
+
+    assertThat(settings.fields().find("reboot_wait")).hasValue("300");
+    assertThat(settings.fields().find("restart_first")).hasValue("Windows/Server/2022 db*");
+    assertThat(ClusterSettings.of(settings.fields())).isEqualTo(settings);
+    assertThat(ClusterSettings.of(new Fields().put("restart_first", "dns db*")).values())
+        .containsEntry(Key.RESTART_FIRST, "dns db*");
+  }
+
+  /** A daemon restarts for as long as the value that it publishes is not the cluster's. */
+  @ParameterizedTest
+  @ValueSource(strings = {"", ",", "a b", "a b,", " a  b ,c", "a,b"})
+  void aHostPublishesTheOrderOfRestartsAsTheClusterHasIt(String typed) throws Exception {
+    remember(Key.RESTART_FIRST, typed);
+    assertThat(ClusterSettings.allOf(files("disk_lease_dir = '/mnt/a'").config()).values())
+        .containsAllEntriesOf(
+            ClusterSettings.NONE.with(Key.RESTART_FIRST, Optional.of(typed)).values());
+  }
+
+  @Test
+  void aSingleNameWithSpacesNeedsNoComma() throws Exception {
+    RestartPolicy policy = files("restart_first = 'Windows Server 2022'").config().restarts();
+    assertThat(policy.rank("Windows Server 2022")).isLessThan(policy.rank("Windows Server 2019"));
   }
 
   /** Whoever can write to the storage can choose the patterns. */

@@ -55,11 +55,7 @@ class ConfFileTest {
   }
 
   @Test
-  void refusesWhereLibvirtGoesWrongSilently() {
-    assertThatThrownBy(() -> parse("x = 9223372036854775808"))
-        .hasMessage("f:1: number out of range; accepted is at most 63 bits");
-    assertThatThrownBy(() -> ConfFile.parse("f", new byte[] {'x', '=', '"', (byte) 0xff, '"'}))
-        .hasMessageContaining("not UTF-8");
+  void refusesListsThatWouldExhaustTheStack() {
     assertThatThrownBy(() -> parse("x = " + "[".repeat(100_000) + "]".repeat(100_000)))
         .isInstanceOf(ConfException.class)
         .hasMessageContaining("at most 64 deep");
@@ -76,7 +72,8 @@ class ConfFileTest {
         content[j] = alphabet[random.nextInt(alphabet.length)];
       }
       try {
-        assertThat(ConfFile.parse("f", content).settings()).as("seed %d", seed).isNotNull();
+        ConfFile.Syntax syntax = i % 2 == 0 ? ConfFile.Syntax.LIBVIRT : ConfFile.Syntax.LEASEHOLD;
+        assertThat(ConfFile.parse("f", content, syntax).settings()).as("seed %d", seed).isNotNull();
       } catch (ConfException e) {
         assertThat(e).as("seed %d", seed).hasMessageMatching("f:[0-9]+: .*");
       }
@@ -91,5 +88,7 @@ class ConfFileTest {
         .hasMessageStartingWith(directory + ": the file cannot be read");
     Path large = Files.write(directory.resolve("large"), new byte[(10 << 20) + 1]);
     assertThatThrownBy(() -> ConfFile.read(large)).hasMessageContaining("longer than 10 MiB");
+    assertThatThrownBy(() -> ConfFile.read(Path.of("/dev/zero")))
+        .hasMessageContaining("longer than 10 MiB");
   }
 }

@@ -4,6 +4,7 @@ package dev.leasehold.cluster.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.leasehold.cluster.config.ConfFile.Syntax;
 import dev.leasehold.ondisk.Name;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -19,11 +20,12 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class ConfigFilesTest {
   private static ConfigFiles read(String ours, String original) throws ConfException {
-    return ConfigFiles.of(file("l.conf", ours), file("q.conf", original));
+    return ConfigFiles.of(
+        file("l.conf", ours, Syntax.LEASEHOLD), file("q.conf", original, Syntax.LIBVIRT));
   }
 
-  private static ConfFile file(String name, String text) throws ConfException {
-    return ConfFile.parse(name, text.getBytes(StandardCharsets.UTF_8));
+  private static ConfFile file(String name, String text, Syntax syntax) throws ConfException {
+    return ConfFile.parse(name, text.getBytes(StandardCharsets.UTF_8), syntax);
   }
 
   private static LeaseholdConfig config(String ours) throws ConfException {
@@ -185,22 +187,29 @@ class ConfigFilesTest {
       quoteCharacter = '`',
       delimiter = '|',
       value = {
-        "auto_disk_leases = \"yes\" | auto_disk_leases = \"yes\": expected 0 or 1",
-        "auto_disk_leases = 2 | auto_disk_leases = 2: expected 0 or 1",
-        "auto_disk_leases = -0 | auto_disk_leases = 0: expected 0 or 1",
+        "auto_disk_leases = maybe | auto_disk_leases = \"maybe\": expected yes or no (1 or 0)",
+        "auto_disk_leases = 2 | auto_disk_leases = 2: expected yes or no (1 or 0)",
+        "auto_disk_leases = -0 | auto_disk_leases = 0: expected yes or no (1 or 0)",
         "host_id = 2001 | host_id = 2001: expected a number from 0 to 2000, or \"auto\"",
         "host_id = -1 | host_id = -1: expected a number from 0 to 2000, or \"auto\"",
-        "host_id = \"3\" | host_id = \"3\": expected a number from 0 to 2000, or \"auto\"",
-        "io_timeout = 256 | io_timeout = 256: expected a number from 0 to 255",
+        "host_id = 3m | host_id = \"3m\": expected a number from 0 to 2000, or \"auto\"",
+        "io_timeout = 256 | io_timeout = 256: expected 0 to 255 seconds, or a time with s, m or h",
+        "reboot_wait = 2d | reboot_wait = \"2d\": expected 0 to 86400 seconds, or a time with s, m"
+            + " or h",
+        "fence_command = [\"secret\"] | fence_command: expected a string",
+        "fence_command = true | expecting a value; accepted is a number, a string in quotes, or a"
+            + " list in [ ]",
+        "disk_lease_dir = /srv/a#b | expecting a value; accepted is a number, a string in quotes,"
+            + " or a list in [ ]",
         "disk_lease_dir = 3 | disk_lease_dir = 3: expected an absolute path",
         "disk_lease_dir = \"l\" | disk_lease_dir = \"l\": expected an absolute path",
-        "disk_lease_dir = [\"/l\"] | disk_lease_dir = a list: expected an absolute path",
+        "disk_lease_dir = [\"/l\"] | disk_lease_dir = [\"/l\"]: expected an absolute path",
         "user = \"nobody2\" | user = \"nobody2\": this host has no such user; expected a name,"
             + " \"+NUMBER\" or a number in quotes",
         "group = \"+x\" | group = \"+x\": this host has no such group; expected a name, \"+NUMBER\""
             + " or a number in quotes",
-        "local_directories = \"/a b\" | local_directories = \"/a b\": expected a string of absolute"
-            + " paths with spaces between them",
+        "local_directories = \"/a, b\" | local_directories = \"/a, b\": expected a list of absolute"
+            + " paths",
         "user = 5 | user = 5: expected a string",
         "lost_lease_action = \"pause\" | lost_lease_action = \"pause\": expected \"poweroff\","
             + " \"kill\"",
@@ -209,7 +218,6 @@ class ConfigFilesTest {
             + " would be reset first",
         "min_hosts = 0 | min_hosts = 0: expected a number from 1 to 2000",
         "min_hosts = 2001 | min_hosts = 2001: expected a number from 1 to 2000",
-        "min_hosts = \"62\" | min_hosts = \"62\": expected a number from 1 to 2000",
         "metrics_listen = \"9600\" | metrics_listen = \"9600\": expected \"HOST:PORT\","
             + " \"unix:PATH\" or \"\"",
         "sanlock_socket = \"s\" | sanlock_socket = \"s\": expected an absolute path of at most 107"
@@ -256,6 +264,57 @@ class ConfigFilesTest {
             "q.conf:2: host_id is ignored: the key is set already in line 1",
             "q.conf:3: ignore_readonly_and_shared_disks is obsolete and has no effect; remove the"
                 + " line");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '`',
+      value = {
+        "reboot_wait = 2m | reboot_wait = 120",
+        "reboot_wait = 1 h 30 min # patch day | reboot_wait = 5400",
+        "reboot_wait = '2m'; host_id = '3' | reboot_wait = 120; host_id = 3",
+        "restart_reserve = 2G;memory_overcommit = 150% | restart_reserve = 2048;memory_overcommit ="
+            + " 150",
+        "auto_disk_leases = No | auto_disk_leases = 0",
+        "watchdog = None; disk_lease_dir = /srv/l | watchdog = 'none'; disk_lease_dir = '/srv/l'",
+        "local_directories = '/a, /b' | local_directories = ['/a', '/b']",
+        "restart_first = 'Windows 11, db' | restart_first = ['Windows 11', 'db']"
+      })
+  void valuesAreReadAsPeopleTypeThem(String typed, String plain) throws ConfException {
+    assertThat(config(typed)).isEqualTo(config(plain)).isNotEqualTo(config(""));
+    assertThat(config("\uFEFF\r\n" + typed + "\r\n")).isEqualTo(config(plain));
+  }
+
+  @Test
+  void aBlankFileSetsNothing() throws ConfException {
+    assertThat(read(" \r\n\n", "").setAnything()).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '`',
+      value = {
+        "auto_disk_leases = yes | 1 or 0",
+        "auto_disk_leases = 'yes' | write 1",
+        "io_timeout = 5s | no units",
+        "io_timeout = 5 s | no units",
+        "\uFEFFhost_id = 1 | byte order mark",
+        "` ` | only blank lines"
+      })
+  void whatLibvirtRefusesInItsFileIsRefusedWithItsCause(String text, String cause) {
+    assertThatThrownBy(() -> read("", text)).hasMessageContainingAll("q.conf:1", cause);
+  }
+
+  @Test
+  void aValueInAnotherEncodingIsNotGuessed() {
+    byte[] latin1 = "disk_lease_dir = '/Müller'".getBytes(StandardCharsets.ISO_8859_1);
+    assertThatThrownBy(() -> ConfigFiles.of(ConfFile.empty("l"), ConfFile.parse("q", latin1)))
+        .hasMessageContaining("q:1: disk_lease_dir has text that is not UTF-8");
+    byte[] utf16 = "host_id = 1".getBytes(StandardCharsets.UTF_16);
+    assertThatThrownBy(() -> ConfFile.parse("l", utf16, Syntax.LEASEHOLD))
+        .hasMessageContaining("UTF-16");
   }
 
   @Test

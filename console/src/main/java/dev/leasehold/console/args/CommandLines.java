@@ -2,6 +2,7 @@
 package dev.leasehold.console.args;
 
 import dev.leasehold.cluster.config.Nearest;
+import dev.leasehold.cluster.config.Values;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Program;
@@ -13,6 +14,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Help.Ansi;
 import picocli.CommandLine.Model.UsageMessageSpec;
 import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.TypeConversionException;
 
 /** Runs commands with picocli, with the same settings for all of them. */
 public final class CommandLines {
@@ -25,10 +27,15 @@ public final class CommandLines {
             .setExpandAtFiles(false) // A disk, or an argument of "run", may begin with @.
             .setPosixClusteredShortOptionsAllowed(false)
             .setCaseInsensitiveEnumValuesAllowed(true)
-            .registerConverter(Duration.class, new DurationConverter());
+            .registerConverter(Duration.class, CommandLines::duration);
     line.getHelpSectionMap().remove(UsageMessageSpec.SECTION_KEY_HEADER);
     line.getHelpSectionMap().remove(UsageMessageSpec.SECTION_KEY_PARAMETER_LIST);
     return line;
+  }
+
+  private static Duration duration(String text) {
+    String mistake = "expected seconds (or a number with s, m, h or d) but was '" + text + "'";
+    return Values.duration(text).orElseThrow(() -> new TypeConversionException(mistake));
   }
 
   /**

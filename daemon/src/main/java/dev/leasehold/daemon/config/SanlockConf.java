@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.config;
 
+import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -33,7 +34,7 @@ public final class SanlockConf {
   public static void read(Path file, DaemonOptions.Builder options) throws BadOptionException {
     List<String> lines;
     try {
-      lines = Files.readAllLines(file, StandardCharsets.ISO_8859_1);
+      lines = new String(ConfFile.bytesOf(file), StandardCharsets.ISO_8859_1).lines().toList();
     } catch (NoSuchFileException e) {
       return;
     } catch (IOException e) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.startup;
 
+import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.console.Failure;
@@ -187,7 +188,7 @@ public final class ConfigurationFiles {
     int all = 0;
     for (Path file : files) {
       try {
-        all = 31 * all + Arrays.hashCode(Files.readAllBytes(file));
+        all = 31 * all + Arrays.hashCode(ConfFile.bytesOf(file));
       } catch (IOException e) {
         all = 31 * all;
       }

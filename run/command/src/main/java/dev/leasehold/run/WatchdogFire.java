@@ -71,7 +71,7 @@ public final class WatchdogFire {
 
   private static ConfigFiles files(Path leasehold) throws Failure {
     try {
-      ConfFile ours = ConfFile.readOrEmpty(leasehold);
+      ConfFile ours = ConfFile.readOwnOrEmpty(leasehold);
       ConfFile none = ConfFile.empty(ConfigFiles.QEMU_SANLOCK.toString());
       return ConfigFiles.of(ours, none).withClusterSettings(StateDirectory.path());
     } catch (ConfException e) {
