@@ -196,7 +196,7 @@ public final class Main {
       return VirtSanlockCleanup.run(rest, terminal);
     }
     List<Subcommand> all = new ArrayList<>(commands());
-    all.addAll(List.of(new DemoHostCommand(), new WarmUpCommand()));
+    all.addAll(List.of(new DemoHostCommand(), new WarmUpCommand(), new HideCommandsCommand()));
     for (Subcommand command : all) {
       if (command.commandName().equals(name)) {
         return CommandLines.run(

@@ -107,8 +107,11 @@ class ShareWriterTest {
   }
 
   private static void checkThatABugReportHasNoSecret(DebianHost host) throws Exception {
-    host.ok("echo 'notify_command = \"echo hunter2; false\"' >" + COMMANDS);
+    // The secret is put where all users can read it, and the start of the daemon moves it.
+    host.ok(": >" + COMMANDS);
+    host.ok("echo 'notify_command = \"echo hunter2; false\"' >>/etc/leasehold/leasehold.conf");
     host.ok("systemctl restart leasehold");
+    assertThat(host.ok("cat /etc/leasehold/leasehold.conf")).doesNotContain("hunter2");
     host.until("leasehold test-notify || journalctl -u leasehold | grep hunter2");
 
     assertThat(host.ok("leasehold bug-report"))
