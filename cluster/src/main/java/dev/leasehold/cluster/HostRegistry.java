@@ -39,9 +39,9 @@ import java.util.stream.Stream;
 /**
  * The {@link HostRecord}s of one store. The registry publishes this host's record, reads the
  * records of the other hosts, and tells the engine their watchdog fire timeouts
- * (docs/decisions/0082-hosts-publish-their-times.md), and which hosts they have found dead. A
- * daemon drives it from its {@link StoreMembership}, and any other member from a {@link
- * RunPublisher}. Thread-safe.
+ * (docs/decisions/0082-hosts-publish-their-times.md), which of them have no watchdog, and which
+ * hosts they have found dead. A daemon drives it from its {@link StoreMembership}, and any other
+ * member from a {@link RunPublisher}. Thread-safe.
  */
 final class HostRegistry implements HostPublications {
   /** The least time between two publications in which only the free memory has changed. */
@@ -60,6 +60,7 @@ final class HostRegistry implements HostPublications {
   private final Supplier<HostFacts> facts;
   private final Supplier<ClusterSettings> settings;
   private final boolean isRun;
+  private final Fencing withoutWatchdog;
   private final Supplier<OptionalInt> clusterFireTimeout;
   private final BoundedCalls reads;
 
@@ -126,7 +127,8 @@ final class HostRegistry implements HostPublications {
         facts,
         services::settingsInEffect,
         clusterFireTimeout,
-        false);
+        false,
+        services.config().fenceCommand().isPresent() ? Fencing.COMMAND : Fencing.MANUAL);
   }
 
   /** Creates the registry of a member that is no daemon, and publishes only its fire timeout. */
@@ -136,7 +138,14 @@ final class HostRegistry implements HostPublications {
       LeaseStore store,
       Supplier<OptionalInt> clusterFireTimeout) {
     this(
-        manager, host, store, () -> NO_FACTS, () -> ClusterSettings.NONE, clusterFireTimeout, true);
+        manager,
+        host,
+        store,
+        () -> NO_FACTS,
+        () -> ClusterSettings.NONE,
+        clusterFireTimeout,
+        true,
+        Fencing.MANUAL);
   }
 
   private HostRegistry(
@@ -146,7 +155,8 @@ final class HostRegistry implements HostPublications {
       Supplier<HostFacts> facts,
       Supplier<ClusterSettings> settings,
       Supplier<OptionalInt> clusterFireTimeout,
-      boolean isRun) {
+      boolean isRun,
+      Fencing withoutWatchdog) {
     this.manager = manager;
     this.clock = host.clock();
     this.store = store;
@@ -154,6 +164,7 @@ final class HostRegistry implements HostPublications {
     this.settings = settings;
     this.clusterFireTimeout = clusterFireTimeout;
     this.isRun = isRun;
+    this.withoutWatchdog = withoutWatchdog;
     this.reads = host.calls(ClusterServices.CALL, 1);
     this.writes = host.calls(ClusterServices.CALL, 1);
   }
@@ -188,6 +199,18 @@ final class HostRegistry implements HostPublications {
   @Override
   public boolean isFoundDead(long hostId, LeaderRecord record) {
     return last.dead().contains(ExpiredRenewal.of(hostId, record));
+  }
+
+  /** A run does not publish whether it has a watchdog, so its leases expire. */
+  @Override
+  public Fencing fencingOf(long hostId, LeaderRecord record) {
+    boolean lacksWatchdog =
+        last.records()
+            .getOrDefault(hostId, Optional.empty())
+            .filter(it -> it.isOf(record.ownerGeneration(), record.resourceName()))
+            .filter(it -> !it.isRun() && !it.facts().hasWatchdog())
+            .isPresent();
+    return lacksWatchdog ? withoutWatchdog : Fencing.WATCHDOG;
   }
 
   /**

@@ -27,6 +27,7 @@ import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.outage.Respite;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.lease.HostPublications;
+import dev.leasehold.lease.HostPublications.Fencing;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.VirtualTasks;
@@ -179,6 +180,34 @@ class RunPublisherTest {
     assertThat(daemon().fireTimeoutOf(2)).isEqualTo(90);
     publishRun(20);
     assertThat(daemon().fireTimeoutOf(2)).isEqualTo(20);
+  }
+
+  @Test
+  void onlyADaemonThatHasPublishedTheLackOfAWatchdogNeedsFencing() throws Exception {
+    LeaderRecord delta = LeaderRecord.ofHost(1, GENERATION, RUN);
+    assertThat(daemon().fencingOf(1, delta)).as("sanlock").isEqualTo(Fencing.WATCHDOG);
+    publishRun(60);
+    assertThat(daemon().fencingOf(2, LeaderRecord.ofHost(2, GENERATION, RUN)))
+        .isEqualTo(Fencing.WATCHDOG);
+    publishDaemon(new Member(1, GENERATION), 60);
+    assertThat(daemon().fencingOf(1, delta)).isEqualTo(Fencing.WATCHDOG);
+
+    HostFacts without = new HostFacts("1", false, 0);
+    Optional<String> owner = Optional.of(RUN.toString());
+    new HostRecord(
+            new Member(1, GENERATION),
+            owner,
+            "kvm",
+            without,
+            60,
+            ClusterSettings.NONE,
+            List.of(),
+            false)
+        .write(records);
+    assertThat(daemon().fencingOf(1, delta)).isEqualTo(Fencing.MANUAL);
+    assertThat(daemon().fencingOf(1, LeaderRecord.ofHost(1, GENERATION + 1, RUN)))
+        .as("a later member with that host id")
+        .isEqualTo(Fencing.WATCHDOG);
   }
 
   @Test

@@ -5,9 +5,9 @@ import dev.leasehold.ondisk.LeaderRecord;
 
 /**
  * What other hosts have published for one lockspace, beside their delta leases: the fire timeouts W
- * of their watchdogs, and which hosts they have found dead. A host sets its watchdog to a longer W
- * only after it has published that value, so other hosts wait for it at least as long as that
- * host's watchdog takes (docs/decisions/0082-hosts-publish-their-times.md).
+ * of their watchdogs, whether they have one, and which hosts they have found dead. A host sets its
+ * watchdog to a longer W only after it has published that value, so other hosts wait for it at
+ * least as long as that host's watchdog takes (docs/decisions/0082-hosts-publish-their-times.md).
  *
  * <p>Thread-safe; the methods answer from memory.
  */
@@ -48,4 +48,21 @@ public interface HostPublications {
    * host's last renewal.
    */
   boolean isFoundDead(long hostId, LeaderRecord record);
+
+  /** Says what ends the writes of the member with this delta lease if it stops renewing. */
+  default Fencing fencingOf(long hostId, LeaderRecord record) {
+    return Fencing.WATCHDOG;
+  }
+
+  /** What proves that an unresponsive member cannot write any more. */
+  enum Fencing {
+    /** Its leases expire. This is also assumed of a member that does not say, such as sanlock. */
+    WATCHDOG,
+
+    /** It has no watchdog, and this host has a command that may yet cut its power. */
+    COMMAND,
+
+    /** It has no watchdog, so a person must confirm that it is off. */
+    MANUAL
+  }
 }

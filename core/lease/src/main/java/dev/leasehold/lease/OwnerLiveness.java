@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.lease;
 
+import dev.leasehold.lease.HostPublications.Fencing;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.HostSector;
@@ -13,7 +14,8 @@ import java.util.Optional;
 
 /**
  * Finds out whether the owner of a lease is gone, and waits for as long as that takes (the loop of
- * docs/spec/algorithms.md 3.2). In doubt the owner counts as alive.
+ * docs/spec/algorithms.md 3.2). In doubt the owner counts as alive. Unlike in sanlock, no wait
+ * proves the end of an owner that has published that it has no watchdog.
  */
 record OwnerLiveness(
     DiskSet disks,
@@ -40,8 +42,9 @@ record OwnerLiveness(
    *
    * @param leader a leader record that names another host as owner
    * @throws LeaseException ACQUIRE_IDLIVE if the owner is alive; ACQUIRE_OWNED_RETRY if that is not
-   *     known and the caller does not wait; EPERM if the wait was cancelled; a fault of the owner's
-   *     delta record, which proves nothing; or an I/O error
+   *     known and the caller does not wait; ACQUIRE_OWNED_NO_TIMEOUT if only its fencing can prove
+   *     its end; EPERM if the wait was cancelled; a fault of the owner's delta record, which proves
+   *     nothing; or an I/O error
    */
   OwnerFate evaluate(LeaderRecord leader) throws LeaseException {
     long owner = leader.ownerId();
@@ -69,14 +72,20 @@ record OwnerLiveness(
         if (watch.changed(delta) || cached.filter(HostSighting::changedAtLastScan).isPresent()) {
           return alive(leader, delta);
         }
-        if (watch.isDead(leader, before, delta)) {
-          if (delta.hasFlag(LeaderRecord.NO_TIMEOUT)) {
-            return refuseUnresponsive(leader, delta, ErrorCode.ACQUIRE_OWNED_NO_TIMEOUT);
-          }
+        boolean isDead = watch.isDead(leader, before, delta);
+        if (delta.hasFlag(LeaderRecord.NO_TIMEOUT)) {
+          return refuseUnresponsive(
+              leader,
+              delta,
+              isDead ? ErrorCode.ACQUIRE_OWNED_NO_TIMEOUT : ErrorCode.ACQUIRE_IDLIVE);
+        }
+        Fencing fencing = env.timing().published().fencingOf(owner, delta);
+        if (isDead && fencing == Fencing.WATCHDOG) {
           return gone(leader, delta, LostOwner.End.DEAD);
         }
-        if (delta.hasFlag(LeaderRecord.NO_TIMEOUT)) {
-          return refuseUnresponsive(leader, delta, ErrorCode.ACQUIRE_IDLIVE);
+        // A fence command is run only for a lease that is waited for.
+        if (isDead || (fencing == Fencing.MANUAL && watch.hasMissedRenewal(before, delta))) {
+          return refuseUnfenced(leader, delta);
         }
         if (ownerNoWait) {
           if (hasGivenUpUnasked(disks, leader)) {
@@ -155,6 +164,17 @@ record OwnerLiveness(
         leader);
   }
 
+  private OwnerFate refuseUnfenced(LeaderRecord leader, LeaderRecord delta) throws LeaseException {
+    if (hasGivenUpUnasked(disks, leader)) {
+      return OwnerFate.GIVEN_BACK;
+    }
+    throw disks.refused(
+        ErrorCode.ACQUIRE_OWNED_NO_TIMEOUT,
+        "its owner, %s, is unresponsive and has no watchdog. Once its power is off, run: leasehold fenced %s"
+            .formatted(describe(leader, delta), leader.ownerId()),
+        leader);
+  }
+
   /** Tracks for how long the owner's delta record has been unchanged. */
   private final class Watch {
     private final int knownIoTimeout;
@@ -198,6 +218,10 @@ record OwnerLiveness(
       return env.timing()
           .provenOf(leader.ownerId(), since, ioTimeout(delta))
           .isDead(since, before, ioTimeout(delta));
+    }
+
+    boolean hasMissedRenewal(long before, LeaderRecord delta) {
+      return before - firstSeen > env.timing().renewedWithin(ioTimeout(delta)).toNanos();
     }
 
     /** The owner's io timeout: the longer one, if the cached and the current record differ. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.lease;
 
+import dev.leasehold.lease.HostPublications.Fencing;
 import dev.leasehold.ondisk.HostBitmap;
 import dev.leasehold.ondisk.HostSector;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -92,7 +93,10 @@ record SharedHolders(DiskSet disks, LeaseEnvironment env) {
         delta.timestamp() == last.timestamp()
             && delta.ownerGeneration() == last.ownerGeneration()
             && delta.ownerId() == last.ownerId();
+    boolean expires =
+        !delta.hasFlag(LeaderRecord.NO_TIMEOUT)
+            && env.timing().published().fencingOf(hostId, delta) == Fencing.WATCHDOG;
     return OwnerLiveness.isOver(delta, hostId, generation)
-        || (unresponsive && unchanged && !delta.hasFlag(LeaderRecord.NO_TIMEOUT));
+        || (unresponsive && unchanged && expires);
   }
 }

@@ -85,6 +85,44 @@ class OwnerLivenessTest {
             .build());
   }
 
+  @ParameterizedTest
+  @CsvSource({"MANUAL,33", "COMMAND,141"})
+  void anOwnerWithoutAWatchdogIsWaitedForOnlyWhileThatCanHelp(
+      HostPublications.Fencing fencing, long seconds) {
+    bench.host.findsNoWatchdogs(fencing);
+    assertThat(refusal(TERMS)).isEqualTo(ErrorCode.ACQUIRE_OWNED_NO_TIMEOUT);
+    assertThat(waited()).isBetween(seconds - 1, seconds);
+    assertThat(bench.writes()).isEmpty();
+  }
+
+  @Test
+  void anOwnerWithoutAWatchdogKeepsItsLeaseUntilItIsFenced() throws Exception {
+    bench.host.findsNoWatchdogs(HostPublications.Fencing.MANUAL);
+    bench.hosts.scan(2, 100_000);
+    assertThat(refusal(TERMS)).isEqualTo(ErrorCode.ACQUIRE_OWNED_NO_TIMEOUT);
+    assertThat(waited()).isZero();
+    flagged(5, LeaderRecord.DECLARED_DEAD);
+    assertThat(bench.acquire(bench.host, TERMS).lver()).isEqualTo(8);
+  }
+
+  @Test
+  void anOwnerWithoutAWatchdogLosesItsLeaseWhenItHasJoinedAnew() throws Exception {
+    bench.host.findsNoWatchdogs(HostPublications.Fencing.MANUAL);
+    flagged(6, 0);
+    assertThat(bench.acquire(bench.host, TERMS).lver()).isEqualTo(8);
+  }
+
+  @Test
+  void aSharerWithoutAWatchdogKeepsItsShareUntilItIsFenced() throws Exception {
+    bench.host.findsNoWatchdogs(HostPublications.Fencing.MANUAL);
+    bench.leader(leader -> leader.timestamp(0));
+    bench.sector(2, Dblock.phase1(2, 7).phase2(2, 5, 77).released(), ModeBlock.shared(5));
+    bench.hosts.scan(2, 100_000);
+    assertThat(refusal(TERMS)).isEqualTo(ErrorCode.EAGAIN);
+    flagged(5, LeaderRecord.DECLARED_DEAD);
+    assertThat(bench.acquire(bench.host, TERMS).lver()).isEqualTo(9);
+  }
+
   @Test
   void aMissingHeartbeatProvesNothingWhereLeasesNeverExpire() {
     flagged(5, LeaderRecord.NO_TIMEOUT);

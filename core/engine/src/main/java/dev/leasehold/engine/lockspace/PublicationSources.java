@@ -49,6 +49,11 @@ final class PublicationSources {
       public boolean isFoundDead(long hostId, LeaderRecord record) {
         return sources.getOrDefault(where, HostPublications.NONE).isFoundDead(hostId, record);
       }
+
+      @Override
+      public Fencing fencingOf(long hostId, LeaderRecord record) {
+        return sources.getOrDefault(where, HostPublications.NONE).fencingOf(hostId, record);
+      }
     };
   }
 }

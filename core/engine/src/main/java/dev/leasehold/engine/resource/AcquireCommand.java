@@ -320,15 +320,11 @@ record AcquireCommand(
 
     private Refusal notAcquired(Part part, Failed failed) {
       ErrorCode code = failed.why().code();
-      String addition =
-          code == ErrorCode.ACQUIRE_OWNED_RETRY
-              ? "; that host is unresponsive, but is not yet known to be dead"
-              : "";
       String outlook = failed.freeAt().map(this::outlook).orElse("");
       String message =
           failed
               .culprit()
-              .map(culprit -> holders.sentence(part.lease, culprit) + addition)
+              .map(culprit -> holders.sentence(part.lease, culprit) + culprit.outlook(code))
               .orElseGet(() -> part.lease.described() + ": " + failed.why().detail());
       return part.refusal(code, message + outlook, failed.culprit());
     }

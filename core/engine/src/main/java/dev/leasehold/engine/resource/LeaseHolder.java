@@ -2,6 +2,8 @@
 package dev.leasehold.engine.resource;
 
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneId;
@@ -63,6 +65,23 @@ public record LeaseHolder(
     String use = mode == HoldMode.SHARED ? " is in shared use" : " is in use";
     boolean isNamed = who.isPresent() || pid.isPresent();
     return subject + use + (isNamed ? " by " + describe(now, zone) : place(now, zone));
+  }
+
+  /**
+   * Returns what follows the {@link #sentence} in a refusal if the holder's host is unresponsive.
+   */
+  public String outlook(ErrorCode refusal) {
+    if (refusal == ErrorCode.ACQUIRE_OWNED_RETRY) {
+      return "; that host is unresponsive, but is not yet known to be dead";
+    }
+    String advice =
+        ". Once its power is off, run: leasehold fenced "
+            + ShellWord.ofHost(hostName.orElse(""), hostId);
+    if (refusal == ErrorCode.ACQUIRE_OWNED_NO_TIMEOUT) {
+      return "; that host is unresponsive and has no watchdog, so it may still write" + advice;
+    }
+    boolean isDeadSharer = refusal == ErrorCode.EAGAIN && alive.equals(Optional.of(false));
+    return isDeadSharer ? "; that host is unresponsive" + advice : "";
   }
 
   /** Like {@link #sentence} without the subject: who holds the lease, where, and since when. */

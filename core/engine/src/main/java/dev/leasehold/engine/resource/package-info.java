@@ -16,7 +16,8 @@
  *       it knows owners by host, not by process.
  *   <li><b>The former owner is gone</b> ({@code OwnerLiveness.evaluate}, in {@code
  *       dev.leasehold.lease}): it released the lease, or its host has not renewed for so long that
- *       its watchdog has reset it.
+ *       its watchdog has reset it. A host without a watchdog must have been fenced, or have joined
+ *       anew.
  *   <li><b>The next version is ours</b> ({@code Ballot.run}): a majority of the disks has accepted
  *       this host as its owner, and every later ballot for that version comes to the same result.
  *   <li><b>No living host shares it</b> ({@code Acquisition.exclusive}): shared holders do not show

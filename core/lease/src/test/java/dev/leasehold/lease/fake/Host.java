@@ -2,6 +2,7 @@
 package dev.leasehold.lease.fake;
 
 import dev.leasehold.lease.AreaFormat;
+import dev.leasehold.lease.HostPublications;
 import dev.leasehold.lease.LeaseDisk;
 import dev.leasehold.lease.LeaseEnvironment;
 import dev.leasehold.lease.Member;
@@ -31,11 +32,38 @@ public final class Host {
   private final FakeHosts hosts;
   private final FakeClock clock;
   private final FakePause pause;
-  private final Timing timing;
+  private Timing timing;
   private final List<MemStore> stores = new ArrayList<>();
   private final List<String> notes = new ArrayList<>();
   private final Random random;
   private boolean valid = true;
+
+  /** Makes this host read that no other host has a watchdog. */
+  public void findsNoWatchdogs(HostPublications.Fencing fencing) {
+    HostPublications published =
+        new HostPublications() {
+          @Override
+          public int fireTimeoutOf(long hostId) {
+            return 0;
+          }
+
+          @Override
+          public boolean isReadSince(long hostId, long bootNanos) {
+            return true;
+          }
+
+          @Override
+          public boolean isFoundDead(long hostId, LeaderRecord record) {
+            return false;
+          }
+
+          @Override
+          public Fencing fencingOf(long hostId, LeaderRecord record) {
+            return fencing;
+          }
+        };
+    timing = new Timing(timing.ioTimeout(), timing.watchdogFire(), published, timing.promises());
+  }
 
   /** A host with N = 10 and W = 60. */
   public Host(World world, FakeHosts hosts, long hostId, long generation, MemDisk... disks) {

@@ -138,9 +138,13 @@ final class LibvirtLab implements AutoCloseable {
    *     machine is busy
    */
   static LibvirtLab up(HostKind a, HostKind b, int ioTimeout) throws IOException {
+    return up(a, b, Map.of("IO_TIMEOUT", Integer.toString(ioTimeout)));
+  }
+
+  /** The same, with these settings of {@code lab.sh}. */
+  static LibvirtLab up(HostKind a, HostKind b, Map<String, String> more) throws IOException {
     Path directory = Files.createTempDirectory("lh");
-    Map<String, String> settings = new HashMap<>();
-    settings.put("IO_TIMEOUT", Integer.toString(ioTimeout));
+    Map<String, String> settings = new HashMap<>(more);
     a.configure(settings, "a", leasehold(directory).toString());
     b.configure(settings, "b", leasehold(directory).toString());
     return up(directory, settings, a.mode() + "," + b.mode());

@@ -110,9 +110,13 @@ class OrdinaryDayTest {
     day.awaitWrites("a", "web");
     assertThat(day.lab().log("a")).contains("and keeps running for guest web, whose leases");
     day.killDaemon("a");
-    day.lab().await("b", "the start of the guest", () -> day.lab().start("b", "web").code() == 0);
+    // No other host can know that the guard has ended the guest.
+    day.lab().await("b", "the guest's end", () -> day.lab().state("a", "web").equals("shut off"));
+    assertThat(day.lab().start("b", "web").failed().output())
+        .contains(InUse.byGuest("web"), "has no watchdog", "leasehold fenced laba");
+    day.lab().leasehold("b", "fenced", "--yes", "laba").succeeded();
+    day.lab().start("b", "web").succeeded();
     day.awaitWrites("b", "web");
-    assertThat(day.lab().state("a", "web")).isEqualTo("shut off");
   }
 
   /** Where the machine is busy, the daemon may not answer the first time. */

@@ -2,6 +2,7 @@
 package dev.leasehold.interop.libvirt;
 
 import dev.leasehold.testkit.NeedsRoot;
+import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -30,7 +31,7 @@ class TakeoverLabRuns {
   }
 
   private static void deadHost(HostKind kind) throws Exception {
-    try (LibvirtLab lab = LibvirtLab.up(kind, kind)) {
+    try (LibvirtLab lab = LibvirtLab.up(kind, kind, Map.of("WDMD_FIRE", "60"))) {
       GuestLife life = new GuestLife(lab, "a", kind, kind);
       lab.explained(life::isTakenOver);
     }

@@ -32,6 +32,7 @@ import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.FencedHost;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.lease.HostPublications;
 import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Predecessor;
@@ -135,6 +136,10 @@ final class SimDaemon {
                 .withIoTimeout(timing.ioTimeout())
                 .withWatchdog(timing.watchdogFire(), GRACE_SECONDS),
             LeaseJournal.NONE);
+    manager
+        .lockspaces()
+        .waitBy(
+            Name.of(LeaseholdConfig.LOCKSPACE), world.store().lockspacePath(), new HostRecords());
     this.watch = new StoreWatch(manager, new HostClock(), world.store(), timing.ioTimeout());
     this.libvirt = new SimLibvirt(world, this);
     this.controllers = newControllers();
@@ -142,6 +147,33 @@ final class SimDaemon {
         host.traits().contains(FailoverHost.Trait.FENCE_COMMAND)
             ? Optional.of(new SimFencing(world, this, storage, new Dice(dice.any())))
             : Optional.empty();
+  }
+
+  /** What {@code HostRegistry} reads of the other hosts. All have the same timeouts. */
+  private final class HostRecords implements HostPublications {
+    @Override
+    public int fireTimeoutOf(long hostId) {
+      return 0;
+    }
+
+    @Override
+    public boolean isReadSince(long hostId, long bootNanos) {
+      return true;
+    }
+
+    @Override
+    public boolean isFoundDead(long hostId, LeaderRecord record) {
+      return false;
+    }
+
+    @Override
+    public Fencing fencingOf(long hostId, LeaderRecord record) {
+      if (world.hosts().stream()
+          .noneMatch(it -> it.selves().containsKey(hostId) && !it.hasWatchdog())) {
+        return Fencing.WATCHDOG;
+      }
+      return fencing.isPresent() ? Fencing.COMMAND : Fencing.MANUAL;
+    }
   }
 
   /** The host's own clocks. */
