@@ -98,6 +98,7 @@ scene_cut_cable() {
   ! await $((20 + 8 * io_timeout + fire_timeout + 30)) is_anything_doubled || fail 'a guest runs on both hosts'
   runs $holder web && runs $other bystander || fail 'the split has stopped a guest'
   for host in kvm1 kvm2; do expect_words $host 'leasehold status | head -n 1' 'NOT PROTECTED: STORAGE SPLIT'; done
+  define_guest $other web 1
   # libvirt's own error sometimes lacks the cause, which it reads from the guest's log a moment too early.
   expect_words $other 'virsh start web || tail -n 3 /var/log/libvirt/qemu/web.log' 'error.*has split'
   write_next_block $holder

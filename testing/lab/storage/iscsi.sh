@@ -36,7 +36,7 @@ is_active() { on "$1" "test -b /dev/vg/$2"; } # HOST GUEST
 migrate() {
   local output
   must "$3" "lvchange -ay vg/$1"
-  output=$(on "$2" "virsh migrate --live --p2p $1 qemu+tcp://$3/system") || fail "$1 was not migrated to $3: $output"
+  output=$(on "$2" "virsh migrate --live --p2p --persistent $1 qemu+tcp://$3/system") || fail "$1 was not migrated to $3: $output"
   must "$2" "lvchange -an vg/$1"
 }
 

@@ -54,6 +54,7 @@ scene_cut_cable() {
   await "$patience" has_unsent_write $holder || broken "the write of web is not pending on $holder"
   note "$holder has lost its storage cable, and web has a write pending there"
   must $holder 'virsh destroy web'
+  define_guest $other web 1
   await "$patience" on $other 'virsh start web' || fail "web does not start on $other: $(on $other 'leasehold why web')"
   swap_roles
   write_next_block $holder

@@ -37,7 +37,7 @@ play() {
     for scene in ${SCENES:-$scenes}; do
       [ "$(type -t "scene_$scene")" = function ] || broken "there is no scene $scene. The usual ones are: $scenes"
       note "--- ${scene//_/ }"
-      define_guest $other web 1 # a failover or a drain has undefined it there
+      define_guest $other web 1 # it is undefined there once the guest has run elsewhere for a while
       "scene_$scene"
       judge_disk
     done
@@ -113,7 +113,7 @@ expect_words() {
 # migrate GUEST FROM TO
 migrate() {
   local output
-  output=$(on "$2" "virsh migrate --live --p2p $1 qemu+tcp://$3/system") || fail "$1 was not migrated to $3: $output"
+  output=$(on "$2" "virsh migrate --live --p2p --persistent $1 qemu+tcp://$3/system") || fail "$1 was not migrated to $3: $output"
 }
 
 # --- The bytes on the disk

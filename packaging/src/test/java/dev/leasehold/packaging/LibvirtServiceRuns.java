@@ -101,7 +101,7 @@ class LibvirtServiceRuns {
     hosts.formCluster();
     replaceLibvirtGuests(kvm1, "auto_shutdown_try_shutdown = \"all\"", "auto_shutdown_wait = 3");
     PatternGuest staying = PatternGuest.runningOnKvm1(hosts, "staying", PLAIN);
-    PatternGuest.onBothHosts(hosts, "moving", PLAIN);
+    PatternGuest moving = PatternGuest.onBothHosts(hosts, "moving", PLAIN);
     kvm1.ok("virsh start moving");
     // This guest delays the shutdown, so the other one ends while systemd still says "running".
     LibvirtService.disablePowerButton(kvm1, "moving");
@@ -111,6 +111,7 @@ class LibvirtServiceRuns {
     awaitState(kvm2, "staying", "waiting_for_host");
     awaitState(kvm2, "moving", "waiting_for_host");
     // The guest is stopped again, so that no lease keeps kvm1 from starting it.
+    moving.define(kvm2, "");
     kvm2.ok("virsh start moving");
     awaitState(kvm2, "moving", "running");
     kvm2.ok("virsh destroy moving");

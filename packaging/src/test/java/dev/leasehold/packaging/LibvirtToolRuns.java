@@ -72,6 +72,7 @@ class LibvirtToolRuns {
   @Test
   void virtnbdbackupIsRightOrRefusedAfterAGuestHasChangedItsHost() throws Exception {
     PatternGuest guest = runningOnKvm1("moving");
+    kvm2.ok("virsh undefine moving"); // The guest arrives as a transient one, so kvm1 keeps it.
     String backup = "virtnbdbackup -d moving -l %s -o /mnt/share/backup-%s";
     kvm1.ok(backup.formatted("full", "first"));
     guest.write(kvm1);

@@ -165,38 +165,28 @@ class TutorialRuns {
     assertThat(kvm2.ok(blocks.get(next - 3).lines().getFirst())).contains("got it");
   }
 
-  private void leavesNoDangerousDefinition(DebianHost kvm1, DebianHost kvm2) throws Exception {
-    String check = "leasehold check --accept shared --accept watchdog";
-    String danger = "is still defined here";
-    kvm2.until(check + " | grep '" + danger + "'");
-    kvm2.ok(commands("not run, it changes the host"));
-    for (DebianHost host : List.of(kvm1, kvm2)) {
-      assertThat(host.query(check).out()).contains("failover").doesNotContain(danger);
-    }
-    assertThat(kvm2.ok("virsh list --all --name")).doesNotContain("web1");
-    assertThat(kvm1.ok("virsh domstate web1")).contains("running");
-  }
-
   private void guests(DebianHost kvm1, DebianHost kvm2) throws Exception {
     kvm1.ok("qemu-img create -f qcow2 /mnt/share/a.qcow2 1G");
     String refusal = commands("none");
     kvm1.ok("virsh define /mnt/share/web1.xml && virsh start web1");
-    String define =
-        "virsh define /dev/stdin <<'END'\n" + kvm1.ok("virsh dumpxml --inactive web1") + "END";
-    kvm2.ok(define);
+    String copy = "cat >web1.xml <<'END'\n" + kvm1.ok("virsh dumpxml --inactive web1") + "END";
+    kvm1.ok(copy);
+    kvm2.ok(copy);
     // A guest's name is noted down a moment after the grant.
-    String named = "virsh start web1 2>&1 | grep 'is in use by guest web1'";
+    String named = "virsh create web1.xml 2>&1 | grep 'is in use by guest web1'";
     kvm2.until(named);
-    Tool.Result second = kvm2.type("virsh start web1");
+    Tool.Result second = kvm2.type("virsh create web1.xml");
     assertThat(second.code()).as(second.out()).isNotZero();
     assertSays(second.out(), refusal);
-    leavesNoDangerousDefinition(kvm1, kvm2);
+    kvm2.ok("virsh define web1.xml");
+    kvm2.until("journalctl -u leasehold | grep 'so its definition here was put aside'");
+    assertThat(kvm2.ok("virsh list --all --name")).doesNotContain("web1");
+    assertThat(kvm1.ok("virsh domstate web1")).contains("running");
     // Beyond the tutorial, the refusal must also work in the other direction.
-    kvm2.ok(define);
     kvm1.ok("virsh destroy web1"); // the lease is given back a moment later
-    kvm2.until("virsh start web1");
+    kvm2.until("virsh create web1.xml");
     kvm1.until(named);
-    Tool.Result third = kvm1.type("virsh start web1");
+    Tool.Result third = kvm1.type("virsh create web1.xml");
     assertThat(third.code()).as(third.out()).isNotZero();
     assertThat(third.out()).contains(InUse.byGuest("web1"), "on host kvm2");
     kvm2.ok("virsh destroy web1");

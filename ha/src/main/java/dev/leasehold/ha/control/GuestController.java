@@ -553,7 +553,7 @@ final class GuestController implements ProcessGate.Driver, StartCandidate {
         || next.reason() == GuestReason.RUNS_UNRECORDED
         || next.reason() == GuestReason.MIGRATION_UNRECORDED
         || isStartPending()
-        || leftover.isPending()
+        || leftover.pending(unrun.isDefined()) != GuestView.Leftover.NONE
         || examination.filter(it -> it.hasFailed() && it.record().equals(record())).isPresent()
         || note.restart().isPresent()
         || note.ending().filter(it -> it.cause() == GuestNote.Cause.OPEN).isPresent()
@@ -628,9 +628,11 @@ final class GuestController implements ProcessGate.Driver, StartCandidate {
                     observed.leases().size(),
                     runs.written(it.guest().pid())));
     boolean hasEnabledAutostart = running.map(it -> it.id().pid()).equals(autostartEnabledFor);
+    GuestView.Leftover due =
+        leftover.isDue() ? leftover.pending(unrun.isDefined()) : GuestView.Leftover.NONE;
     GuestView.Progress progress =
         new GuestView.Progress(
-            decision(), inProgress, comparison, hasEnabledAutostart, leftover.isDue(), attempts);
+            decision(), inProgress, comparison, hasEnabledAutostart, due, attempts);
     return new GuestView(
         here,
         snapshot,

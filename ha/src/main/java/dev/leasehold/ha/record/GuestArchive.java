@@ -183,6 +183,13 @@ public final class GuestArchive {
     return xml(PARKED).map(it -> new String(it, StandardCharsets.UTF_8));
   }
 
+  /** Returns this archive with its snapshots {@link #PARKED}, unless it has none or they are. */
+  public GuestArchive withParking(String request) throws IOException {
+    return xml(SNAPSHOTS).isEmpty() || parking().isPresent()
+        ? this
+        : with(Map.of(PARKED, new ByteArrayInputStream(request.getBytes(StandardCharsets.UTF_8))));
+  }
+
   /** Returns this archive without {@link #PARKED}. */
   public GuestArchive withoutParking() throws IOException {
     return with(Map.of(), name -> !name.equals(PARKED));

@@ -473,6 +473,11 @@ public record GuestRecord(
         && guest.definition().presence() == Definition.Presence.DEFINED;
   }
 
+  /** Whether the guest {@linkplain #isDefinedElsewhere is defined elsewhere}, and has not ended. */
+  public boolean runsElsewhere(String machine) {
+    return run.end() == End.NONE && isDefinedElsewhere(machine);
+  }
+
   /**
    * Whether a host may remove its leftover, because the guest has settled or was deleted elsewhere.
    */

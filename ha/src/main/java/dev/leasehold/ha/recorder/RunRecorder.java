@@ -10,6 +10,7 @@ import dev.leasehold.ha.ports.RecordProblem;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.FirmwareVersion;
+import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
@@ -607,13 +608,28 @@ public final class RunRecorder {
       return current.isPresent() ? current : slots.run(() -> store(version, recordOf));
     }
 
+    /**
+     * Returns the archive that the next one builds on. If a person has started the guest here, its
+     * last host is going to undefine it. So its snapshots are parked, which brings them here,
+     * unless this host has a list of its own.
+     */
+    private GuestArchive recordedArchive() throws IOException {
+      boolean takesOver =
+          stored.filter(it -> it.isDefinedElsewhere(ports.machine())).isPresent()
+              && !process.migrates()
+              && ports.definitions().find(guest.uuid(), guest.name()).isPresent()
+              && ports.definitions().snapshotsChanged(guest.name()).isEmpty()
+              && wasStartCheckedHere(guest.pid());
+      return takesOver ? ledger.archive().withParking("start") : ledger.archive();
+    }
+
     private Optional<Packing> store(ArchiveVersion version, Function<Packing, GuestRecord> recordOf)
         throws IOException {
       long begunAt = ports.nanos();
       Optional<LocalDefinitions.OpenFirmware> opened = Optional.empty();
       try {
         GuestProcess.Packed files =
-            process.pack(ledger.archive(), version.withFirmware(), version.parking());
+            process.pack(recordedArchive(), version.withFirmware(), version.parking());
         ledger.noteParking(files.archive());
         Packing next =
             new Packing(

@@ -20,7 +20,7 @@ public enum Action {
   /** Has libvirt enable autostart, which the guest had on its last host. */
   ENABLE_AUTOSTART,
 
-  /** Removes the definition that this host was left with when Leasehold moved the guest away. */
+  /** Puts aside this host's definition of a guest that lives on another host. */
   UNDEFINE,
   /** Kills a process that the other hosts are going to restart, because its lease is lost. */
   KILL,

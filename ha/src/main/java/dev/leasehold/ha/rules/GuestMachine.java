@@ -217,17 +217,27 @@ public record GuestMachine(GuestView view) {
   }
 
   /**
-   * Whether the guest has settled or was deleted on another host, so that the definition that it
-   * has left here can go.
+   * Whether the guest has settled or was deleted on another host, so that its definition here can
+   * go. A move from this host still needs that definition, to send its checkpoints after the guest.
    */
   private boolean mayUndefine(Decision byRecord) {
-    return view.progress().mayHaveLeftover()
-        && view.host().mayStart()
-        && view.hosts().isPresent()
-        && byRecord.action() == Action.NONE
-        && Set.of(RUNNING, PAUSED, STOPPING, MIGRATING, MOVING_COLD, STOPPED, DELETED)
-            .contains(byRecord.state())
-        && view.record().filter(it -> it.hasLeft(view.host().settings().machine())).isPresent();
+    Optional<GuestRecord> record =
+        view.record().filter(it -> it.hasLeft(view.host().settings().machine()));
+    if (record.isEmpty()
+        || !view.host().mayStart()
+        || view.hosts().isEmpty()
+        || byRecord.action() != Action.NONE) {
+      return false;
+    }
+    return switch (view.progress().leftover()) {
+      case NONE -> false;
+      case RECORDED ->
+          Set.of(RUNNING, PAUSED, STOPPING, MIGRATING, MOVING_COLD, STOPPED, DELETED)
+              .contains(byRecord.state());
+      case UNRECORDED ->
+          view.orders().isEmpty()
+              && RecordedLeases.liveness(record.get(), view.hosts().get()) == Liveness.ALIVE;
+    };
   }
 
   // ---- the state of the guest, by its record ----

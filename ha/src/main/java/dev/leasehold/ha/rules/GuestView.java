@@ -130,16 +130,26 @@ public record GuestView(
    * @param inProgress the action that the controller is carrying out
    * @param comparison whether the guest is to be compared with its record
    * @param hasEnabledAutostart whether libvirt was asked to enable autostart for this process
-   * @param mayHaveLeftover whether the record names a definition of this host as a leftover, and
-   *     this daemon has not dealt with it yet
+   * @param leftover the definition on this host that is due for its removal
    */
   public record Progress(
       Optional<Decision> last,
       Action inProgress,
       Comparison comparison,
       boolean hasEnabledAutostart,
-      boolean mayHaveLeftover,
+      Leftover leftover,
       Attempts attempts) {}
+
+  /** A definition on this host of a guest that lives on another host. */
+  public enum Leftover {
+    NONE,
+
+    /** Leasehold has moved the guest, and its record names the definition that was left here. */
+    RECORDED,
+
+    /** A person has moved the guest, has started it elsewhere, or has defined it here too. */
+    UNRECORDED
+  }
 
   /** Whether a guest is to be compared with its record, and how urgent that is. */
   public enum Comparison {

@@ -109,7 +109,13 @@ public record Upkeep(
   private void change(GuestView view, Action action) throws IOException {
     switch (action) {
       case ENABLE_AUTOSTART -> enableAutostart(view.process().orElseThrow().name());
-      case UNDEFINE -> leftover.run();
+      case UNDEFINE -> {
+        if (view.progress().leftover() == GuestView.Leftover.RECORDED) {
+          leftover.removeRecorded();
+        } else {
+          leftover.removeUnrecorded(view.hosts().orElseThrow());
+        }
+      }
       case RECORD_DRAINED -> end(view.record().orElseThrow(), End.DRAINED);
       case RECORD_WISHED_STOP -> end(view.record().orElseThrow(), End.ON_PURPOSE);
       case RECORD_UNKNOWN_END -> end(view.record().orElseThrow(), End.UNKNOWN);
@@ -156,7 +162,7 @@ public record Upkeep(
             Action.NONE,
             GuestView.Comparison.NOT_DUE,
             true,
-            false,
+            GuestView.Leftover.NONE,
             view.progress().attempts());
     GuestView fresh =
         new GuestView(

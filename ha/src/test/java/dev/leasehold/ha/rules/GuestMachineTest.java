@@ -452,7 +452,7 @@ class GuestMachineTest {
                 Action.NONE,
                 GuestView.Comparison.NOT_DUE,
                 true,
-                false,
+                GuestView.Leftover.NONE,
                 GuestView.Attempts.NONE),
             new GuestView.Turn(
                 100,

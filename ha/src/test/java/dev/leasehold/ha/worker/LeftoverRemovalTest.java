@@ -23,6 +23,7 @@ import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.record.Leftovers;
 import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.ha.recorder.GuestLedger;
+import dev.leasehold.ha.rules.GuestView;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.leases.Guest;
@@ -51,27 +52,27 @@ class LeftoverRemovalTest {
   @Test
   void aRefusedRemovalIsRepeatedEachMinuteAndLoggedOnce() throws Exception {
     LeftoverRemoval removal = removal();
-    removal.run();
+    removal.removeRecorded();
     elapsed = Duration.ofSeconds(59);
-    removal.run();
+    removal.removeRecorded();
     assertThat(attempts).isEqualTo(1);
 
     elapsed = Duration.ofSeconds(60);
-    removal.run();
+    removal.removeRecorded();
     assertThat(attempts).isEqualTo(2);
-    assertThat(removal.isPending()).isTrue();
+    assertThat(removal.pending(true)).isEqualTo(GuestView.Leftover.RECORDED);
     assertThat(logged).containsExactly(System.Logger.Level.WARNING);
 
     refuses = false;
     elapsed = Duration.ofSeconds(120);
-    removal.run();
-    assertThat(removal.isPending()).isFalse();
+    removal.removeRecorded();
+    assertThat(removal.pending(false)).isEqualTo(GuestView.Leftover.NONE);
   }
 
   @Test
   void theGuestMayReturnAfterARefusedRemoval() throws Exception {
     LeftoverRemoval removal = removal();
-    removal.run();
+    removal.removeRecorded();
     assertThat(attempts).isEqualTo(1);
 
     removal.admit(new Guest(MOVED.uuid(), "web", 42));

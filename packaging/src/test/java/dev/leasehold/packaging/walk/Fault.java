@@ -133,6 +133,7 @@ record Fault(Kind kind, Host host, int delayMillis) {
     removeAbandonedOverlays(guest);
     step.cluster.hosts().forEach(step.cluster::awaitJoin);
     step.checks.awaitLeases(guest);
+    HighAvailability.awaitEndOfSnapshots(guest, step.otherHost);
     guest.host = step.otherHost;
     guest.define();
     guest.virsh("start");

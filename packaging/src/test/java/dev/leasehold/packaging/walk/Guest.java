@@ -75,6 +75,9 @@ final class Guest {
   /** Whether the guest's last QEMU has crashed, and HA has rightly not restarted it. */
   boolean isLost;
 
+  /** Whether the guest's record may still list a snapshot that libvirt has forgotten. */
+  boolean hadSnapshot;
+
   private final boolean lazyRefcounts;
   private int lastNumber;
   private int lastPattern;
@@ -194,6 +197,7 @@ final class Guest {
     if (target != host) {
       forgetSnapshot();
       virsh("undefine", "--keep-nvram");
+      HighAvailability.awaitEndOfSnapshots(this, target);
       host = target;
       define();
     }
@@ -202,6 +206,7 @@ final class Guest {
   /** Deletes libvirt's record of the snapshot. The images keep their data. */
   void forgetSnapshot() {
     snapshot.ifPresent(old -> virsh("snapshot-delete", old.name() + " --metadata"));
+    hadSnapshot |= snapshot.isPresent();
     snapshot = Optional.empty();
   }
 
@@ -269,6 +274,7 @@ final class Guest {
 
   /** Ends the guest on all hosts, and removes its definitions, whatever its state is. */
   void undefineEverywhere() {
+    hadSnapshot |= snapshot.isPresent();
     snapshot = Optional.empty();
     leftImage = Optional.empty();
     for (Host any : cluster.hosts()) {

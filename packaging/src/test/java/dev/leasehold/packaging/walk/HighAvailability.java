@@ -83,6 +83,23 @@ final class HighAvailability {
     awaitRowOfModel(guest, guest.host);
   }
 
+  /**
+   * Waits until the record of an undefined guest that had a snapshot has caught up. Otherwise the
+   * guest's start on another host would bring that snapshot back.
+   */
+  static void awaitEndOfSnapshots(Guest guest, Host next) {
+    if (guest.hasHa() && guest.hadSnapshot) {
+      guest.cluster.await(
+          "the guest's last host has recorded that it is undefined",
+          () -> {
+            Row row = row(guest, next);
+            return !Set.of("running", "paused", "stopped").contains(row.state())
+                || row.host().equals(next.toString());
+          });
+    }
+    guest.hadSnapshot = false;
+  }
+
   private static void awaitCurrentXml(Guest guest) {
     if (guest.isLive()) {
       String mark = guest.newName("mark") + "-end";

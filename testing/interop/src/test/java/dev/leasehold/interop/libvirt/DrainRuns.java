@@ -181,12 +181,13 @@ class DrainRuns {
     });
   }
 
-  /** Starts a guest on host a of which host b has a definition under an earlier name. */
+  /** Starts a guest on host a of which host b has a copy with its UUID and an earlier name. */
   private static void renameAfterAStayOnB(LibvirtLab lab) {
     guest(lab, "named");
     lab.sh(
         "b",
-        "virsh define /dev/stdin <<'END'\n%s\nEND".formatted(virsh(lab, "a", "dumpxml named")));
+        "virsh define /dev/stdin <<'END'\n%s\nEND"
+            .formatted(virsh(lab, "a", "dumpxml named").replace("named.raw", "restored.raw")));
     virsh(lab, "a", "domrename named renamed; start renamed");
   }
 

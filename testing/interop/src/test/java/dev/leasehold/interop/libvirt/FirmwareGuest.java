@@ -94,7 +94,10 @@ final class FirmwareGuest {
     lab.run("wait-boot", host, name).succeeded();
   }
 
-  /** Tries to start the guest, again and again while its last host still has the disk's lease. */
+  /**
+   * Tries to start the guest, again and again while its last host still has the disk's lease. The
+   * guest is defined again if this host has put it aside while it ran elsewhere.
+   */
   LibvirtLab.Result tryStartOn(String host, String... options) {
     String command = "start " + name + " " + String.join(" ", options);
     AtomicReference<LibvirtLab.Result> last = new AtomicReference<>();
@@ -103,7 +106,12 @@ final class FirmwareGuest {
         "a free lease for guest " + name,
         () -> {
           last.set(lab.virsh(host, command));
-          return !last.get().output().contains("resource busy");
+          String said = last.get().output();
+          if (said.contains("failed to get domain") || said.contains("is just being removed")) {
+            defineOn(host);
+            return false;
+          }
+          return !said.contains("resource busy");
         });
     return last.get();
   }

@@ -156,6 +156,10 @@ class GuestFailoverTest {
     await(
         () -> lab.leasehold("b", "guests", "linked", "--xml").output().contains("recorded-again"));
 
+    for (String guest : List.of("snap", "saved", "asleep")) {
+      lab.awaitLog("b", "guest " + guest + " runs on host laba, so its definition here was put");
+    }
+
     lab.run("cut", "a").succeeded();
     lab.awaitLog(
         "b", "guest snap was restarted on host labb; it was lost with host laba, and down");
@@ -174,7 +178,7 @@ class GuestFailoverTest {
         .contains(newer)
         .doesNotContain(plugged);
     assertThat(virsh(lab, "b", "dominfo snap")).containsPattern("Autostart: +enable");
-    assertThat(virsh(lab, "b", "dominfo saved")).containsPattern("Managed save: +yes");
+    assertThat(lab.sh("b", "ls /var/lib/libvirt/qemu/save")).contains("saved.save.left-");
     assertThat(virsh(lab, "b", "domstate saved --reason")).contains("running (booted)");
     assertThat(
             lab.on("b", "sh", "-c", "cat /var/lib/leasehold/guests/replaced/snap.xml.*").output())
@@ -193,12 +197,14 @@ class GuestFailoverTest {
     await(() -> lab.leasehold("b", "status").output().contains(linked + " -> /no/such/file"));
     // The suspended guest was not restarted, and counts as down until a person starts it.
     assertThat(running(lab, "b")).doesNotContain("asleep");
+    guest(lab, "asleep", "", "b");
     lab.startSoon("b", "asleep");
     lab.destroy("b", "asleep");
     await(() -> alarms(lab, "b").equals(List.of("guest_down linked")));
 
     lab.destroy("b", "snap");
-    // With another time, this definition counts as an administrator's, so host a keeps it.
+    // With another time, this definition counts as an administrator's, so host a keeps it while the
+    // guest is stopped.
     lab.sh(
         "b",
         "touch -r %1$s -d '-1 second' %1$s".formatted(lab.file("a", "/etc/libvirt/qemu/snap.xml")));
@@ -217,13 +223,16 @@ class GuestFailoverTest {
 
     // A snapshot at its new home: the definition here has the image below.
     String newest = older.replace(".raw", ".2");
+    lab.sh("a", "virsh dumpxml snap >/run/snap.xml");
     virsh(lab, "b", "start snap");
     virsh(
         lab,
         "b",
         "snapshot-create-as snap --disk-only --no-metadata --diskspec vda,file=" + newest);
     await(() -> lab.leasehold("a", "guests", "snap", "--xml").output().contains(newest));
+    lab.awaitLog("a", "guest snap runs on host labb, so its definition here was put aside");
     lab.destroy("b", "snap");
+    virsh(lab, "a", "define /run/snap.xml");
     String refusal = "the definition of guest snap on this host is OLDER than its data";
     assertThat(lab.start("a", "snap").failed().output()).contains(refusal, newest);
     assertThat(lab.query("a", "why", "snap").failed().output()).startsWith(refusal);

@@ -92,7 +92,9 @@ class GuestStatesRuns {
   }
 
   private static void migration(LibvirtLab lab) {
+    shell(lab, "a", "cp -p /etc/libvirt/qemu/web.xml /run");
     lab.run("migrate", "a", "web", "--persistent").succeeded();
+    lab.awaitLog("a", "guest web runs on host labb, so its definition here was put aside");
     awaitRow(lab, "a", "web +running +labb +protected +on\n");
     await("web has autostart on b", () -> virsh(lab, "b", "dominfo web").contains("enable"));
 
@@ -101,6 +103,9 @@ class GuestStatesRuns {
         "the record has the edit",
         () -> lab.leasehold("a", "guests", "web", "--xml").output().contains(">98304<"));
     lab.destroy("b", "web");
+    awaitRow(lab, "a", "web +stopped +labb");
+    // A host that was off during that run would still have its old definition.
+    shell(lab, "a", "virsh define /run/web.xml; touch -r /run/web.xml /etc/libvirt/qemu/web.xml");
     assertThat(lab.start("a", "web").failed().output())
         .contains("is OLDER than the cluster's", "now has 96 MiB of memory");
     shell(lab, "a", lab.leasehold() + " guests web --xml | virsh define /dev/stdin");

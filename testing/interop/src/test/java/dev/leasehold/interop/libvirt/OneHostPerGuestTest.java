@@ -66,6 +66,8 @@ class OneHostPerGuestTest {
         itMigratesWithItsDefinition();
         itIsStoppedAndFetched();
         thePlaybookCreatesAGuestOnlyOnce();
+        itIsMigratedByHand();
+        itIsStartedByHandOnTheOtherHost();
         itGetsTheNetworkDiskOfAnotherGuest();
         aCloneMovesOnlyWithItsOwnTemplate();
         aBackupWorksAfterACrash();
@@ -223,6 +225,26 @@ class OneHostPerGuestTest {
     assertThat(playUntilAnswered()).contains("app is on labb", "changed=0");
     assertThat(definedOn("a")).isEqualTo("web");
     assertThat(cluster.processes("app")).containsExactly("b");
+  }
+
+  /** libvirt would ask for no lease before it wrote a snapshot into the running guest's image. */
+  private void itIsMigratedByHand() {
+    lab.run("migrate", "a", "web", "--persistent").succeeded();
+
+    lab.awaitLog("a", "guest web runs on host labb, so its definition here was put aside");
+    lab.virsh("a", "snapshot-create-as web harmful").failed();
+    lab.await(
+        "b", "the autostart", () -> lab.sh("b", "virsh list --autostart --name").contains("web"));
+  }
+
+  private void itIsStartedByHandOnTheOtherHost() {
+    lab.sh("b", "virsh destroy web; virsh snapshot-create-as web kept");
+    cluster.awaitState("web", "stopped");
+    lab.sh("a", lab.leasehold() + " guests web --xml | virsh define /dev/stdin");
+    lab.startSoon("a", "web");
+
+    lab.await(
+        "a", "the snapshot", () -> lab.sh("a", "virsh snapshot-list web --name").equals("kept"));
   }
 
   /** On a busy machine the daemon can be late, which the playbook takes for no answer. */

@@ -61,8 +61,9 @@ class RemediesTest {
 
   private void aDefinitionIsOlderThanASnapshot() {
     String overlay = lab.disk("snap.raw") + ".overlay";
-    define("b", lab.sh("a", "virsh dumpxml --inactive snap"));
+    String older = lab.sh("a", "virsh dumpxml --inactive snap");
     snapshot("snap", overlay);
+    define("b", older); // It would be put aside if the guest ran for another half minute.
     assertThat(lab.start("b", "snap").failed().output())
         .as("nothing is to be given up while the guest runs")
         .contains("OLDER than its data")

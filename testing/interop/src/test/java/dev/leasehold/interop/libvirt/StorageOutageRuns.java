@@ -84,7 +84,7 @@ class StorageOutageRuns {
         String web = lab.disk("web.raw");
         lab.define("a", "web", web);
         String xml = lab.virsh("a", "dumpxml", "web").succeeded().output();
-        lab.sh("b", "virsh define /dev/stdin <<'END'\n%s\nEND".formatted(xml));
+        lab.sh("b", "cat >/run/web.xml <<'END'\n%s\nEND".formatted(xml));
         lab.define("b", "db", lab.disk("db.raw"));
         lab.start("a", "web").succeeded();
         lab.start("b", "db").succeeded();
@@ -127,7 +127,10 @@ class StorageOutageRuns {
     assertThat(lab.leasehold("b", "fenced", "--yes", "laba").failed().output())
         .contains("was heard on the network");
     assertThat(processes(lab)).isEqualTo(before);
-    lab.start("b", "web").succeeded();
+    // Host a has no watchdog, so the end of the promise alone frees nothing.
+    eventually(
+        "the fencing", LONG, () -> lab.leasehold("b", "fenced", "--yes", "laba").code() == 0);
+    lab.sh("b", "virsh define /run/web.xml; virsh start web");
     lab.on("a", "pgrep", "-f", "^[^ ]*qemu-system.*guest=web").failed();
     lab.fault("ok", LEASES, "a");
     eventually(
@@ -188,7 +191,7 @@ class StorageOutageRuns {
     lab.fault("ok", LEASES, "b");
     lab.awaitEnd("b", "storage_outage");
     awaitUnrenewed(lab, "a", BEYOND_RESET);
-    assertThat(lab.start("b", "web").failed().output())
+    assertThat(lab.virsh("b", "create", "/run/web.xml").failed().output())
         .contains("through a storage outage, so its leases are free at");
     lab.fault("ok", LEASES, "a");
     lab.awaitEnd("a", "storage_outage");

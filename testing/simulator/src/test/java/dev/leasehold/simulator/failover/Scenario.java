@@ -531,7 +531,8 @@ public final class Scenario implements World.Driver {
           files.writeFirmware(guest.uuid(), FirmwareKind.UEFI_VARIABLES, 0);
           guest.acceptsFirmwareOf(host);
         }
-        await(host, () -> libvirt.startByHand(defined.get()));
+        SimDefinition definition = defined.get();
+        await(host, () -> libvirt.startByHand(definition));
       }
       case "create" -> await(host, () -> libvirt.startByHand(usual));
       case "shutdown" -> running.get().end(End.ON_PURPOSE);

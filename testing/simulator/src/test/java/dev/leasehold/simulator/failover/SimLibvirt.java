@@ -339,7 +339,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
       throw new IOException("the guest has been started elsewhere");
     }
     if (!isSuspended) {
-      finishStart(qemu, Vm.Start.MIGRATION);
+      finishStart(qemu);
     }
     if (isPersistent) {
       host.files().define(source.definition());
@@ -455,7 +455,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
           }
           definition.guest().isAboutToRun(how);
           writeLastWriter(qemu);
-          finishStart(qemu, how);
+          finishStart(qemu);
           if (isChosen || host.traits().contains(FailoverHost.Trait.NO_KEY) || !daemon.isMember()) {
             definition.guest().acceptsFirmwareOf(host);
           }
@@ -584,7 +584,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     }
   }
 
-  private void finishStart(Qemu qemu, Vm.Start how) throws IOException, LeaseException {
+  private void finishStart(Qemu qemu) throws IOException, LeaseException {
     Vm guest = qemu.guest();
     daemon.gate(qemu, gate -> gate.onAcquired(qemu.named(), guest.diskNames().getFirst()));
     daemon.tasks().sleep(Duration.ofMillis(guest.has(Vm.Trait.SLOW_START) ? 20_000 : 300));
@@ -594,12 +594,6 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
         || faults.contains(Fault.FAILS_STARTS_LATE)
         || world.driver().failsToStart()) {
       throw new IOException("QEMU has failed");
-    }
-    // Without a watchdog, a lease does not prove that its holder has ended. A person knows that.
-    if (how != Vm.Start.RESTART
-        && guest.running().filter(it -> !it.host().hasWatchdog()).isPresent()) {
-      guest.isTakenInHand();
-      throw new IOException("the administrator has seen the guest run");
     }
   }
 
@@ -892,13 +886,18 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
   @Override
   public void undefine(UUID guest, Definition.Local left) throws IOException {
+    boolean ranElsewhere = world.guest(guest).runsElsewhere(host);
     world.driver().ambush(host, world.guest(guest));
     daemon.tasks().sleep(Duration.ofMillis(200));
-    if (host.files().defined(guest).filter(it -> it.written().equals(left.written())).isEmpty()) {
-      throw new IOException("the guest has just been edited here");
+    if (processOf(guest).isPresent()
+        || host.files()
+            .defined(guest)
+            .filter(it -> it.written().equals(left.written()))
+            .isEmpty()) {
+      throw new IOException("the guest has just been started or edited here");
     }
     host.requireWritableDisk();
-    world.guest(guest).isUndefinedByDaemon(host);
+    world.guest(guest).isUndefinedByDaemon(host, ranElsewhere);
     host.files().undefine(guest);
   }
 }

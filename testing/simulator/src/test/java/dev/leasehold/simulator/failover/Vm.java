@@ -4,6 +4,7 @@ package dev.leasehold.simulator.failover;
 import dev.leasehold.cluster.LeaseVersion;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.FirmwareKind;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.End;
@@ -46,10 +47,11 @@ import java.util.stream.Stream;
  *       an alarm is enough.
  *   <li>{@code was-written}: no failover starts a guest whose disk a command has had for itself.
  *   <li>{@code lost-definition}: a daemon undefines a guest only on a host that a failover has left
- *       or tried, and never where the guest runs. It also undefines a namesake that has never run,
- *       while the guest with those disks is being restarted.
+ *       or tried, or while the guest is recorded as running with a definition on another host, and
+ *       never where the guest runs. It also undefines a namesake that has never run, while the
+ *       guest with those disks is being restarted.
  *   <li>{@code leftover}: a host that has recorded a guest, and has lost it in a failover, does not
- *       keep its unchanged definition.
+ *       keep its unchanged definition. No host keeps one beside that of the running guest.
  *   <li>{@code wrong-home}: a record changes the guest's home exactly if a person has moved the
  *       guest off a host that is not drained.
  * </ul>
@@ -572,13 +574,25 @@ final class Vm {
         .forEach(mayUndefine::add);
   }
 
-  void isUndefinedByDaemon(FailoverHost host) {
+  /** Whether the guest is recorded as running, with a definition, on another host. */
+  boolean runsElsewhere(FailoverHost host) {
+    return stored()
+        .filter(it -> it.run().end() == End.NONE && !it.run().machine().equals(host.machine()))
+        .filter(it -> it.guest().definition().presence() == Definition.Presence.DEFINED)
+        .isPresent();
+  }
+
+  /**
+   * @param ranElsewhere whether the guest {@link #runsElsewhere} when libvirt was called
+   */
+  void isUndefinedByDaemon(FailoverHost host, boolean ranElsewhere) {
     if (last.isEmpty()
         && othersOnItsDisks().anyMatch(it -> it.name.equals(name) && it.claims > 0)) {
       return;
     }
     world.count("leftover: removed");
-    if (!mayUndefine.contains(host) || running().filter(it -> it.host().equals(host)).isPresent()) {
+    if (!(mayUndefine.contains(host) || ranElsewhere)
+        || running().filter(it -> it.host().equals(host)).isPresent()) {
       world.scheduler().fail("lost-definition", name + " is undefined on " + host);
     }
   }
@@ -596,7 +610,10 @@ final class Vm {
     return world.hosts().stream()
         .filter(host -> hasSettled && !host.isPermanentlyDead())
         .filter(host ->
-            host.files().defined(uuid).filter(it -> it.equals(leftovers.get(host))).isPresent())
+            host.files()
+                .defined(uuid)
+                .filter(it -> it.equals(leftovers.get(host)) || runsElsewhere(host))
+                .isPresent())
         .findFirst();
   }
 
