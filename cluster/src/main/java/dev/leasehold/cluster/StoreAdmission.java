@@ -36,12 +36,12 @@ final class StoreAdmission implements StoreMembership.Admission {
     StoreSwitch change = new StoreSwitch(services.host(), known, services.timing(), this::sleep);
     String lockspace = "the lockspace " + store.address().lockspacePath();
     boolean exists = membership.calls().get(lockspace, () -> checkLockspace(change));
-    if (!exists) {
-      creations.run(
-          lockspace, () -> store.createLockspace(services.host().randomId(), services.config()));
-    }
-    // Check the former store only now, so that a fault of the new store is reported first.
+    // The former store is checked before a lockspace is created, so that a mistyped path leaves
+    // none.
     change.requireFormerVacated();
+    if (!exists) {
+      creations.run(lockspace, () -> createLockspace(store));
+    }
     membership.calls().run(store.path(), change::requireNotLeft);
     Optional<KnownStore> former = known.former();
     return joined -> {
@@ -63,8 +63,15 @@ final class StoreAdmission implements StoreMembership.Admission {
       membership.known().requireCurrent();
     } else {
       membership.known().requireNew();
+      membership.store().requirePresent();
     }
     return exists;
+  }
+
+  private void createLockspace(LeaseStore store) throws LeaseFailure {
+    try (var _ = new OneStorePerShare(services.host(), store).beginFounding()) {
+      store.createLockspace(services.host().randomId(), services.config());
+    }
   }
 
   private boolean sleep(Duration duration) {

@@ -89,6 +89,9 @@ public interface HostSystem {
   /** The mount that this host's configuration has above a path, if it is not mounted. */
   Optional<ConfiguredMounts.Missing> missingMount(String path);
 
+  /** The share of a directory, which need not exist yet; empty if no other host seems to see it. */
+  Optional<Share> shareAround(String directory) throws IOException;
+
   /**
    * The smallest transfer, in bytes, that new files in a directory take.
    *

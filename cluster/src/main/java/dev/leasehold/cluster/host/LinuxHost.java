@@ -166,6 +166,11 @@ public record LinuxHost(Storage storage, Clock clock, Path state, Path root) imp
   }
 
   @Override
+  public Optional<Share> shareAround(String directory) throws IOException {
+    return Share.around(root, directory);
+  }
+
+  @Override
   public int ioUnitIn(String directory) throws IOException, StorageException {
     String probe = PROBE + randomId();
     try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {

@@ -127,7 +127,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   public abstract Optional<String> absence();
 
   /** Fails with the {@link #absence} of the store's storage. */
-  final void requirePresent() throws LeaseFailure {
+  public final void requirePresent() throws LeaseFailure {
     Optional<String> absence = absence();
     if (absence.isPresent()) {
       throw LeaseFailure.unavailable(absence.get());

@@ -3,6 +3,7 @@ package dev.leasehold.simulator.stores;
 
 import dev.leasehold.cluster.host.BoundedCalls;
 import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.host.Share;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.ConfiguredMounts;
@@ -116,6 +117,12 @@ record SimHostSystem(
 
   @Override
   public Optional<ConfiguredMounts.Missing> missingMount(String path) {
+    return Optional.empty();
+  }
+
+  /** A simulated volume has room for only one store. */
+  @Override
+  public Optional<Share> shareAround(String directory) {
     return Optional.empty();
   }
 
