@@ -2,6 +2,10 @@
 package dev.leasehold.daemon.sanlock;
 
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
@@ -12,6 +16,7 @@ import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.libvirt.leases.PluginGuests;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.socket.PeerProcess;
@@ -192,6 +197,23 @@ public final class SanlockService extends Service {
     @Override
     public void beforeExec(HolderId holder, int pid) throws LeaseException {
       guests.beforeExec(holder, pid);
+    }
+
+    @Override
+    public boolean createsLease(ResourceLocation where) {
+      String name = where.id().resource().toString();
+      if (!StoreAddress.isStore(where.id().lockspace().toString()) || !LeaseName.is(name)) {
+        return false;
+      }
+      StoreAddress named = StoreAddress.ofLockspace(where.disks().getFirst().path());
+      LeaseStore store = LeaseStore.at(HostPorts.system(), named);
+      return !store.supports(LeaseStore.Use.WITHOUT_DAEMON)
+          && where.disks().equals(named.lease(name).disks())
+          && context
+              .store()
+              .map(joined -> StoreAddress.ofLockspace(joined.spec().path()).path())
+              .filter(store::isAlsoAt)
+              .isPresent();
     }
 
     @Override

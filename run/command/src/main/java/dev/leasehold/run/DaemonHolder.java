@@ -108,7 +108,8 @@ final class DaemonHolder {
                   .formatted(Printable.line(path)));
         }
       } catch (SanlockException e) {
-        if (!e.is(ErrorCode.ENOENT) || tries >= LONG_RETRIES) {
+        // On a device the daemon creates the lease itself.
+        if (!e.is(ErrorCode.ENOENT) || tries >= LONG_RETRIES || options.isOnDevice()) {
           throw e;
         }
         leaseFiles.make(

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
+import dev.leasehold.cluster.OneStorePerShare;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
@@ -45,6 +46,10 @@ import picocli.CommandLine.Parameters;
         leases held until they end. If the leases are lost because the storage cannot
         be reached, COMMAND is ended before any other host may take them.
 
+        On a host with a daemon, the leases are by default in the daemon's lease store,
+        so they exclude the guests of all hosts. While the daemon cannot serve the run,
+        a disk that other hosts may reach is refused.
+
         If this host's daemon has joined the lease directory, it holds the leases for
         root and for operators. --host-id, --io-timeout and --no-watchdog have no
         effect then.
@@ -52,7 +57,7 @@ import picocli.CommandLine.Parameters;
     footer =
         """
           leasehold run --disk vm.qcow2 -- qemu-system-x86_64 -drive file=vm.qcow2
-              Keeps a second start on this machine off the disk.
+              Keeps a second start on this machine, or in its cluster, off the disk.
           leasehold run --lease-dir /mnt/share/leases --disk /mnt/share/db.img \\
             --disk /mnt/share/base.img:ro -- ./start-db
               The same across all hosts that have /mnt/share mounted.
@@ -118,9 +123,17 @@ public final class RunCommand extends Subcommand {
       paramLabel = "DIR",
       description =
           "The lease directory. To lock the disks against other hosts, give a directory on shared"
-              + " storage that has the same path on all of them. Without this option the disks are"
-              + " locked only against other starts on this machine.")
+              + " storage that has the same path on all of them. Default: the lease store of this"
+              + " host's daemon. On a host without one, the disks are locked only against other"
+              + " starts on this machine.")
   Optional<String> leaseDir = Optional.empty();
+
+  @Option(
+      names = OneStorePerShare.OPTION,
+      description =
+          "With --lease-dir: make DIR a new lease directory for shared disks, although this host or"
+              + " the share has a lease store of guests. Its leases do not exclude those guests.")
+  boolean secondStore;
 
   @Option(
       names = "--wait",
@@ -200,10 +213,14 @@ public final class RunCommand extends Subcommand {
   @Override
   public int run(Terminal terminal) throws UsageException, Failure {
     LeaseDirectory directory = LeaseDirectories.named(leaseDir);
-    List<Disk> resolved =
-        DiskArguments.ofCommandLine(
-                identity.map(it -> Identity.valueOf(it.name())), create, directory)
-            .of(disks, exactDisks);
+    List<Disk> resolved = resolve(directory);
+    if (directory.isDefault()) {
+      directory = StoreChoice.byDefault(resolved, guests);
+      // The rules for the names of disks are stricter where other hosts must agree on them.
+      if (!directory.isDefault() && StoreChoice.mayBeShared(resolved)) {
+        resolved = resolve(directory);
+      }
+    }
     if (resolved.isEmpty() && leaseNames.isEmpty()) {
       throw new UsageException(
           "no disk is named: give --disk PATH for every disk that the command writes to");
@@ -213,7 +230,13 @@ public final class RunCommand extends Subcommand {
     RunOptions options =
         options(directory, DiskArguments.leasedIn(directory, resolved), watchdogFire);
     ProgramSearch.requireCommand(options.command().getFirst());
-    return new RunSession(options, terminal, guests).run();
+    return new RunSession(options, terminal, guests, secondStore).run();
+  }
+
+  private List<Disk> resolve(LeaseDirectory directory) throws Failure {
+    return DiskArguments.ofCommandLine(
+            identity.map(it -> Identity.valueOf(it.name())), create, directory)
+        .of(disks, exactDisks);
   }
 
   /** Checks the options against their limits, some of which follow from the watchdog timeout. */
@@ -249,7 +272,7 @@ public final class RunCommand extends Subcommand {
       }
       leases.add(lease);
     }
-    if (!leases.isEmpty() && directory.isDefault()) {
+    if (!leases.isEmpty() && directory.origin() != LeaseDirectory.Origin.NAMED) {
       throw new UsageException("--lease needs --lease-dir, the directory that has the lease");
     }
     return List.copyOf(leases);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
+import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.DiskMode;
 import dev.leasehold.console.disk.LeaseDirectory;
@@ -73,6 +74,19 @@ record RunOptions(
         Duration.ZERO,
         /* quiet= */ true,
         List.of());
+  }
+
+  /**
+   * Whether the run must not join by itself. Only a daemon can add leases to a device, and only the
+   * daemon can tell the host's store from an empty mount point or a stale copy.
+   */
+  boolean needsDaemon() {
+    return directory.origin() == LeaseDirectory.Origin.DAEMON || isOnDevice();
+  }
+
+  /** Whether the leases are on a lease device, and not in a directory. */
+  boolean isOnDevice() {
+    return !directory.store().supports(LeaseStore.Use.WITHOUT_DAEMON);
   }
 
   /** The disks that a lease is taken for. */

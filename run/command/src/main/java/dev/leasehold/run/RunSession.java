@@ -3,7 +3,6 @@ package dev.leasehold.run;
 
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.NetworkDisks;
-import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.cluster.store.NewLockspace;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -39,8 +38,11 @@ import java.util.stream.Stream;
  * One run from its start to its end. It first locks its disks against the other runs of this
  * machine. Without a lease directory it then executes the command in place of this process.
  * Otherwise it acquires leases, through this host's daemon or with its own engine.
+ *
+ * @param allowsSecondStore whether the user has asked for a new lease directory beside the guests'
  */
-record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
+record RunSession(
+    RunOptions options, Terminal terminal, OtherWriters guests, boolean allowsSecondStore) {
   /** Stands for the file of a disk whose storage hangs. It equals no real file. */
   private static final Optional<String> HANGS = Optional.of("");
 
@@ -57,12 +59,11 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
       }
     }
     boolean _ = isNew(); // reports a faulty directory before this run waits for another run
-    if (!directory.store().supports(LeaseStore.Use.WITHOUT_DAEMON)) {
+    if (options.isOnDevice() && !options.named().isEmpty()) {
       throw new Failure(
           ExitCode.USAGE,
           directory.displayPath()
-              + " is a device, where only the guests of libvirt get leases\nName a directory with"
-              + " --lease-dir; that does not keep those guests off the disks.");
+              + " is a device, but named leases need a directory\nName one with --lease-dir.");
     }
     String path = LocalRuns.realPath(directory);
     RunRecord own = RunRecord.of(path, options.ioTimeout(), options.commandLine(), disks);
@@ -99,12 +100,16 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
 
   /**
    * Fails if a local guest, which has no leases, uses a disk of this run. Call this after the run
-   * has got its leases: a guest that starts later sees those leases, and is refused.
+   * has got its leases: a guest that starts later sees those leases, and is refused. A run that
+   * names no directory checks all its exclusive disks, which a guest may use by another path.
    */
   private void requireNoLocalGuest() throws Failure {
+    boolean isUnnamed = options.directory().origin() == LeaseDirectory.Origin.DAEMON;
     List<Disk> local =
         options.leasedDisks().stream()
-            .filter(it -> DiskLeaseNames.mayBeOfLocalGuest(it.path()))
+            .filter(it ->
+                (isUnnamed && it.mode() == DiskMode.EXCLUSIVE)
+                    || DiskLeaseNames.mayBeOfLocalGuest(it.path()))
             .toList();
     if (!local.isEmpty()) {
       requireNoGuest(local);
@@ -133,8 +138,9 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
    * waits.
    */
   private boolean isNew() throws Failure {
-    return !LeaseDirectories.list(options.directory(), HostPorts.storage())
-        .contains(LeaseDirectory.LOCKSPACE);
+    return !options.needsDaemon()
+        && !LeaseDirectories.list(options.directory(), HostPorts.storage())
+            .contains(LeaseDirectory.LOCKSPACE);
   }
 
   /** Executes the command in place of this process. Returns only if that fails. */
@@ -160,7 +166,7 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
     Optional<ServingDaemon> daemon =
         isNew ? Optional.empty() : ServingDaemon.find(options, System.getenv(), terminal);
     Optional<DaemonConnection> connection =
-        daemon.isPresent() ? daemon.get().connect(terminal) : Optional.empty();
+        daemon.isPresent() ? daemon.get().connect(options, terminal) : Optional.empty();
     if (connection.isPresent()) {
       try (DaemonConnection kept = connection.get()) {
         remark(daemon.get().message());
@@ -179,6 +185,9 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
       }
     }
     if (isNew) {
+      if (!allowsSecondStore) {
+        StoreChoice.requireNoOtherStore(options.directory(), options.disks());
+      }
       makeLockspace(options);
     }
     int unpublishedFire = WatchdogFire.outsideTheCluster();

@@ -57,7 +57,8 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
    * @param environment the variables that say where the daemon listens
    * @return empty if the run is to join by itself
    * @throws Failure if the daemon has lost the lockspace, so that this host may be reset at any
-   *     moment; or if it has joined the directory, but does not answer
+   *     moment; or if it has joined the directory, but does not answer; or if the run {@linkplain
+   *     RunOptions#needsDaemon needs the daemon}, and cannot have it
    */
   static Optional<ServingDaemon> find(
       RunOptions options, Map<String, String> environment, Terminal terminal) throws Failure {
@@ -72,6 +73,9 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
         && isLate(mute)
         && hasJoined(mute.socket(), directory)) {
       throw unresponsive(mute.why());
+    }
+    if (options.needsDaemon()) {
+      requireJoined(directory, answer);
     }
     if (answer instanceof DaemonAnswer.NoAnswer mute && !options.quiet()) {
       terminal.printError(
@@ -95,6 +99,34 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
     }
     return Optional.of(
         new ServingDaemon(answer.socket(), answer.reportIfAnswered().orElseThrow(), space.get()));
+  }
+
+  private static void requireJoined(LeaseDirectory store, DaemonAnswer answer) throws Failure {
+    if (answer.here().filter(space -> space.health() != Health.LEAVING).isPresent()) {
+      return;
+    }
+    String seeStatus = "\"leasehold status\" says what to do.";
+    throw switch (answer) {
+      case DaemonAnswer.NoAnswer mute when mute.isForbidden() ->
+          notServed(
+              ExitCode.NO_PERMISSION,
+              store,
+              "may not be used by this user",
+              "Run the command as root, for example with sudo.");
+      case DaemonAnswer.NoAnswer mute ->
+          notServed(ExitCode.JOIN_FAILED, store, "does not answer (" + mute.why() + ")", seeStatus);
+      case DaemonAnswer.Absent _ ->
+          notServed(
+              ExitCode.JOIN_FAILED, store, "is not running", "Start it: systemctl start leasehold");
+      default -> notServed(ExitCode.JOIN_FAILED, store, "has not joined that store", seeStatus);
+    };
+  }
+
+  private static Failure notServed(ExitCode code, LeaseDirectory store, String why, String remedy) {
+    return new Failure(
+        code,
+        "the disks need leases in %s, but this host's daemon %s; nothing was started\n%s"
+            .formatted(store.displayPath(), why, remedy));
   }
 
   private static DaemonAnswer ask(LeaseDirectory directory, Map<String, String> environment) {
@@ -163,9 +195,9 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
    * Registers this process as a holder.
    *
    * @return empty, after a line for the user, if the daemon does not accept the process
-   * @throws Failure if the daemon does not answer
+   * @throws Failure if the daemon does not answer, or does not accept a run that needs it
    */
-  Optional<DaemonConnection> connect(Terminal terminal) throws Failure {
+  Optional<DaemonConnection> connect(RunOptions options, Terminal terminal) throws Failure {
     Duration limit = LIMIT.multipliedBy(TRIES);
     String why = "does not see this process (it runs in a container)";
     try {
@@ -186,6 +218,10 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
       throw unresponsive("no answer within " + limit.toSeconds() + " s");
     } catch (IOException | SanlockException e) {
       why = Printable.line("takes no client at " + socket + " (" + e.getMessage() + ")");
+    }
+    if (options.needsDaemon()) {
+      throw notServed(
+          ExitCode.JOIN_FAILED, options.directory(), why, "Run the command as root on the host.");
     }
     terminal.printError("this host's daemon " + why + ", so this run joins by itself");
     return Optional.empty();

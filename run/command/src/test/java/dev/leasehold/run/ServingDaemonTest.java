@@ -137,7 +137,8 @@ class ServingDaemonTest {
   void oneThatRefusesThisProcessIsDoneWithoutAndSaid() throws Exception {
     answers = List.of(space("spaces", 995));
     PrintStream err = new PrintStream(said, true, StandardCharsets.UTF_8);
-    assertThat(find().orElseThrow().connect(new Terminal(err, err, false))).isEmpty();
+    RunOptions options = RunOptionsTest.parse(directory.toString(), 60, List.of("--", "true"));
+    assertThat(find().orElseThrow().connect(options, new Terminal(err, err, false))).isEmpty();
     assertThat(said.toString(StandardCharsets.UTF_8))
         .contains("this user has read-only access there")
         .contains("joins by itself");

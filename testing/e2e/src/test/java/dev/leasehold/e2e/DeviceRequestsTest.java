@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -84,6 +85,13 @@ class DeviceRequestsTest {
       box.startWith(conf, "guests", UNRECORDED.toString(), "--firmware", "local").expect(0);
       assertThat(choices.resolve(UNRECORDED.toString())).content().contains("choice=LOCAL");
       box.startWith(conf, "guests", "db", "--firmware", "local").expect(66);
+
+      // A run has the daemon create its lease on the device.
+      String disk = box.disk("disk").toString();
+      box.startWith(conf, "run", "--disk", disk, "--", "sh", "-c", "echo up; sleep 300")
+          .awaitOut("up");
+      assertThat(leases.leases()).contains(LeaseName.ofPath(disk));
+      assertThat(host.start("db", host.process(), Path.of(disk))).contains("is in use");
 
       Waiting.until(
           "the removal of the requests", Cli.TIMEOUT, () -> files.names("request-").isEmpty());

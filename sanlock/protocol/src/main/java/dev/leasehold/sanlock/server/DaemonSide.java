@@ -3,6 +3,7 @@ package dev.leasehold.sanlock.server;
 
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.socket.PeerProcess;
 import dev.leasehold.linux.socket.StreamConnection;
@@ -58,6 +59,14 @@ public interface DaemonSide {
    * process already has, for example from {@link #beforeExec}. Otherwise it is refused with EEXIST.
    */
   default boolean mayRepeat(int pid, List<ResourceId> leases) {
+    return false;
+  }
+
+  /**
+   * Whether an ACQUIRE creates this lease if it is missing. That is for the leases of disks on the
+   * daemon's lease device, where a client cannot create them.
+   */
+  default boolean createsLease(ResourceLocation where) {
     return false;
   }
 

@@ -11,8 +11,10 @@ import dev.leasehold.engine.holder.KillPath;
 import dev.leasehold.engine.resource.AcquireOptions.Choice;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.AcquireResult;
+import dev.leasehold.engine.resource.CreatePolicy;
 import dev.leasehold.engine.resource.ForceMode;
 import dev.leasehold.engine.resource.GrantedLease;
+import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
@@ -122,6 +124,9 @@ record LeaseCommands(ServerContext context) {
     List<WireResource> resources = call.request().all(WireResource.class);
     AcquireRequest request =
         LeaseTerms.request(resources, call.header().flags(), HolderLabel.command(name.toString()));
+    request =
+        new AcquireRequest(
+            request.leases().stream().map(this::withCreation).toList(), request.options());
     List<ResourceId> ids = resources.stream().map(LeaseTerms::id).toList();
     if (Flags.has(target.restrictions(), Flags.RESTRICT_ALL)
         && context.daemon().mayRepeat(target.pid(), ids)) {
@@ -134,6 +139,12 @@ record LeaseCommands(ServerContext context) {
       }
       case AcquireResult.Refused(Refusal refusal) -> Optional.of(refusal);
     };
+  }
+
+  private LeaseRequest withCreation(LeaseRequest lease) {
+    return context.daemon().createsLease(lease.where())
+        ? lease.creating(CreatePolicy.DEFAULT)
+        : lease;
   }
 
   Answer release(Call call) throws LeaseException {
