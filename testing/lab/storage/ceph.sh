@@ -26,7 +26,8 @@ ceph_define_secret() {
 
 # cephfs_mount HOST: mounts the file system at /srv/shared, with FUSE.
 cephfs_mount() {
-  must "$1" 'mkdir -p /srv/shared; systemd-run -u cephfs ceph-fuse -f --id fs /srv/shared; until mountpoint -q /srv/shared; do sleep 0.5; done'
+  must "$1" 'mkdir -p /srv/shared; systemd-run -u cephfs ceph-fuse -f --id fs /srv/shared; until mountpoint -q /srv/shared; do sleep 0.5; done
+    mount -i -o remount,bind,nosuid,nodev,nosymfollow none /srv/shared'
 }
 
 # rbd_disk_xml IMAGE [CLIENT SECRET]

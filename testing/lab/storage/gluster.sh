@@ -18,7 +18,8 @@ storage_start() {
 
 storage_attach() {
   must "$1" 'mkdir -p /srv/shared; systemd-run -u gluster glusterfs --no-daemon -s 10.7.0.9 --volfile-id shared /srv/shared
-    until mountpoint -q /srv/shared; do sleep 0.5; done'
+    until mountpoint -q /srv/shared; do sleep 0.5; done
+    mount -i -o remount,bind,nosuid,nodev,nosymfollow none /srv/shared'
 }
 
 disk_create() { must kvm1 "cp /mnt/share/empty.raw /srv/shared/$1.raw; sync /srv/shared/$1.raw"; }

@@ -12,6 +12,7 @@ import dev.leasehold.daemon.http.HttpService;
 import dev.leasehold.daemon.libvirt.ClusterService;
 import dev.leasehold.daemon.libvirt.HistoryPublisher;
 import dev.leasehold.daemon.libvirt.LibvirtService;
+import dev.leasehold.daemon.libvirt.MountService;
 import dev.leasehold.daemon.libvirt.UnprotectedLibvirt;
 import dev.leasehold.daemon.sanlock.SanlockService;
 import dev.leasehold.daemon.service.DaemonContext;
@@ -68,6 +69,7 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter, Daemon
         new LibvirtService(
             context, config, cluster, autostart.startListener(), autostart.guestWatch().libvirt()));
     starter.start(cluster::unprotected);
+    starter.start(() -> new MountService(context, config.diskLeaseDir()));
     Optional<FencingService> _ = startFencing(config);
     return status;
   }
@@ -82,6 +84,7 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter, Daemon
     starter.start(() -> failover);
     starter.start(() -> newLibvirtService(config, cluster, failover));
     starter.start(cluster::unprotected);
+    starter.start(() -> new MountService(context, config.diskLeaseDir()));
     startFencing(config).ifPresent(fencing -> failover.fenceBy(fencing::wanted));
     starter.start(() -> new HistoryPublisher(context, cluster.cluster()));
     return status;

@@ -431,6 +431,7 @@ public final class ProblemText {
       case LIBVIRT_UNPROTECTED,
           LIBVIRT_DENIED,
           STORAGE_UNSUITABLE,
+          MOUNT_OPTIONS_MISSING,
           NO_ROOM_FOR_LEASES,
           SETUP_FLAW ->
           new Words(cause);

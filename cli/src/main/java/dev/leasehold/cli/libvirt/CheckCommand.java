@@ -7,16 +7,20 @@ import dev.leasehold.cli.libvirt.CheckLine.Label;
 import dev.leasehold.cli.local.DaemonInquiry;
 import dev.leasehold.cli.local.DaemonProblems;
 import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.OneStorePerShare;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.CheckResult;
+import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
+import dev.leasehold.console.TimedFileAccess;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.libvirt.check.ConfinementCheck;
@@ -100,8 +104,10 @@ public final class CheckCommand extends Subcommand {
     SecretsCheck.ofPrivateFile(configuration.file()).ifPresent(findings::add);
     findings.addAll(SecretsCheck.ofPrivateDirectory(configuration.file()));
     boolean isMember = Configuration.isMember(files.config());
-    if (isMember || survivesOutages(daemon)) {
-      findings.addAll(SymbolicLinkCheck.of(host.root(), directory));
+    findings.addAll(SymbolicLinkCheck.of(host.root(), directory));
+    if (daemon.here().filter(it -> it.health() == DaemonSpace.Health.WELL).isPresent()) {
+      TimedFileAccess.call(() -> secondStore(leases), Optional.<Problem>empty())
+          .ifPresent(findings::add);
     }
     findings.addAll(
         isMember
@@ -119,6 +125,22 @@ public final class CheckCommand extends Subcommand {
       report(lines, quiet, terminal);
     }
     return (isSafe ? ExitCode.OK : ExitCode.BAD_CONFIGURATION).number();
+  }
+
+  /** Warns of another store on the share, such as one that a mistyped path has left there. */
+  private static Optional<Problem> secondStore(LeaseDirectory leases) {
+    try {
+      return new OneStorePerShare(HostPorts.system(), leases.store())
+          .otherStoreOfDaemons()
+          .map(other ->
+              Topic.SHARED.warning(
+                  "the share also has the lease store %s, whose hosts do not see this host's leases"
+                      .formatted(other),
+                  "unless it is a backup, or its guests have other disks, set its hosts up with "
+                      + leases.path()));
+    } catch (LeaseFailure e) {
+      return Optional.of(Topic.SHARED.warning(e.message(), ""));
+    }
   }
 
   private static Optional<Report> reportOf(DaemonAnswer daemon) {
@@ -145,11 +167,6 @@ public final class CheckCommand extends Subcommand {
         host ->
             host.hostId() != here.get().hostId()
                 && FailoverInquiry.isAlive(host, report.get(), config));
-  }
-
-  private static boolean survivesOutages(DaemonAnswer daemon) {
-    return reportOf(daemon).map(Report::outages).orElse(List.of()).stream()
-        .anyMatch(Report.Outage::hasLeaseholdFormat);
   }
 
   /**

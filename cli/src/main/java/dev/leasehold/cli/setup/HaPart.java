@@ -5,8 +5,6 @@ import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.RestartPolicy.Scope;
 import dev.leasehold.console.Failure;
-import dev.leasehold.libvirt.check.SymbolicLinkCheck;
-import java.util.stream.Collectors;
 
 /**
  * Plans the cluster's default for high availability (HA). Only the host that makes the cluster sets
@@ -24,14 +22,13 @@ final class HaPart {
     }
     if (switchesOn(site, choices)) {
       plan.step(
-          line(
-              "all guests have HA: when a host dies, its guests are restarted on the others", site),
+          "all guests have HA: when a host dies, its guests are restarted on the others",
           _ -> site.set(Key.RESTART_GUESTS, ALL));
       plan.restartDaemon();
     } else if (site.settings().switchesHaOn()) {
       if (!site.isMember() || !site.isConfigured()) {
         // The daemon takes the setting from the store, so this step has no work of its own.
-        plan.announce(line("this host takes part in the cluster's HA", site));
+        plan.announce("this host takes part in the cluster's HA");
       }
     } else if (site.others().stream().noneMatch(HostRecord::hasFailover)) {
       plan.note(
@@ -49,13 +46,6 @@ final class HaPart {
     // A setup that was interrupted keeps a value that root has set meanwhile.
     return site.lockspace().isEmpty()
         || site.settingsCopy().restartGuests().orElse(ALL).equals(ALL);
-  }
-
-  private static String line(String message, SiteSurvey site) {
-    return message
-        + SymbolicLinkCheck.of(site.machine().root(), site.store().path()).stream()
-            .map(found -> ". Warning: " + found.cause() + "; " + found.remedy())
-            .collect(Collectors.joining());
   }
 
   /** Removes the line {@code restart_guests = "none"} that the setup of version 0.6.0 wrote. */

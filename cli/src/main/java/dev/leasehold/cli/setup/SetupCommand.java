@@ -60,6 +60,9 @@ import picocli.CommandLine.Parameters;
         with ssh from another host, a watchdog, an open UDP port, and ssh keys for
         migrations. With --locks-only a host gets only disk leases and a watchdog.
 
+        A share has one store. If the directory has none, but another directory of
+        its share does, the command names that one, and changes nothing.
+
         A host that joins an existing store takes the mode of that store. A site that
         has only locks becomes a cluster with --cluster.
 
@@ -165,8 +168,8 @@ public final class SetupCommand extends Subcommand implements Audited {
                     .map(String::strip)
                     .filter(it -> !it.isEmpty()));
       }
-      printHosts(leases, terminal);
       Plan plan = planOfParts(site, choices, mode, preparation);
+      printHosts(leases, terminal);
       LocalPart.addTo(plan, site, local, proposed);
       new LibvirtPart(programs).addTo(plan, site, host, leases);
       PoolPart.addTo(plan, machine, store.path(), options.pool, !options.yes, PoolPart::sharingOf);
@@ -203,6 +206,9 @@ public final class SetupCommand extends Subcommand implements Audited {
       throws Failure {
     Plan plan = new Plan();
     StorePart.addTo(plan, site, choices, mode, preparation);
+    if (!choices.options().noMountOptions) {
+      new MountPart(site.machine()).addTo(plan, site.store().path());
+    }
     HaPart.addRemovalTo(plan, site.machine());
     WatchdogPart.addTo(plan, site, choices);
     if (mode == Mode.LOCKS_ONLY) {
@@ -266,6 +272,7 @@ public final class SetupCommand extends Subcommand implements Audited {
     WatchdogPart.addRemovalTo(plan, machine);
     FirewallPart.addRemovalTo(plan, machine);
     LockRecoveryPart.addRemovalTo(plan, machine);
+    new MountPart(machine).addRemovalTo(plan);
     SshPart.addRemovalTo(plan, machine);
     MailPart.addRemovalTo(plan, machine);
     terminal.print(plan.text());

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.setup;
 
+import dev.leasehold.cluster.OneStorePerShare;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -28,6 +29,13 @@ final class SetupOptions {
               + " host after the other. No host may run sanlock's daemon.")
   boolean cluster;
 
+  @Option(
+      names = OneStorePerShare.OPTION,
+      description =
+          "Create the lease store although its share has another one. Hosts in two stores do not"
+              + " see each other's leases, so they must never have a disk in common.")
+  boolean secondStore;
+
   @Option(names = "--no-watchdog", description = "Load no watchdog driver.")
   boolean noWatchdog;
 
@@ -36,6 +44,9 @@ final class SetupOptions {
 
   @Option(names = "--no-lock-recovery", description = "Leave the NFS client alone.")
   boolean noLockRecovery;
+
+  @Option(names = "--no-mount-options", description = "Add no nosymfollow or nodev to the share.")
+  boolean noMountOptions;
 
   @Option(names = "--no-ssh", description = "Use only root's own ssh keys.")
   boolean noSsh;

@@ -2,12 +2,14 @@
 package dev.leasehold.cli.setup;
 
 import dev.leasehold.cli.cluster.StoresCommand;
+import dev.leasehold.cluster.OneStorePerShare;
 import dev.leasehold.cluster.OutagePreparation;
 import dev.leasehold.cluster.StoreFormat;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.Mode;
+import dev.leasehold.cluster.host.Share;
 import dev.leasehold.cluster.store.DeadHostStall;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
@@ -39,6 +41,9 @@ final class StorePart {
     OptionalInt ioTimeout = longerIoTimeout(plan, site);
     boolean hasLeaseholdFormat = getsLeaseholdFormat(site, choices, mode);
     if (site.lockspace().isEmpty()) {
+      if (!choices.options().secondStore) {
+        requireNoOtherStore(plan, site);
+      }
       // The next step prepares the storage, because formatting a device creates its lockspace.
       preparation.ifPresent(plan::announce);
       int seconds = ioTimeout.orElse(site.config().ioTimeout());
@@ -47,7 +52,11 @@ final class StorePart {
               ? "a lockspace is created in Leasehold's format: guests survive an outage of the"
                   + " storage, and sanlock's daemon cannot join"
               : "a lockspace is created in sanlock's format",
-          terminal -> create(plan, site, seconds, hasLeaseholdFormat, terminal));
+          terminal -> {
+            try (var _ = beginFounding(site, choices)) {
+              create(plan, site, seconds, hasLeaseholdFormat, terminal);
+            }
+          });
     } else if (site.isFounder()) {
       plan.announce("the cluster that this host has begun to create is completed");
     }
@@ -68,6 +77,25 @@ final class StorePart {
           "in sanlock's format, an outage of the storage of more than %d s stops the guests. If no host runs sanlock's daemon, add --cluster."
               .formatted(limit.toSeconds()));
     }
+  }
+
+  private static void requireNoOtherStore(Plan plan, SiteSurvey site) throws Failure {
+    try {
+      if (!new OneStorePerShare(site.machine().system(), site.store()).requireNoOther()) {
+        plan.note(
+            "the share is too large to be searched completely. The directories near %s have no other lease store."
+                .formatted(site.store().path()));
+      }
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, e.message(), e);
+    }
+  }
+
+  /** Checks the share again, because another host may have been set up since the plan was made. */
+  private static Share.Mark beginFounding(SiteSurvey site, Choices choices) throws LeaseFailure {
+    return choices.options().secondStore
+        ? () -> {}
+        : new OneStorePerShare(site.machine().system(), site.store()).beginFounding();
   }
 
   /** Whether the store has Leasehold's format after this setup. Only --cluster converts a store. */

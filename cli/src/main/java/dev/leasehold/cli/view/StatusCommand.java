@@ -16,7 +16,6 @@ import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.libvirt.check.ConfinementCheck;
-import dev.leasehold.libvirt.check.SymbolicLinkCheck;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.Detail;
@@ -29,7 +28,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import tools.jackson.databind.node.ObjectNode;
@@ -201,9 +199,6 @@ public final class StatusCommand extends Subcommand {
     if (view.store().here().isEmpty() || !Files.exists(ConfigFiles.LIBVIRT.resolve("qemu.conf"))) {
       return List.of();
     }
-    return Stream.concat(
-            SymbolicLinkCheck.of(root, view.directory().path()).stream(),
-            ConfinementCheck.of(root).stream())
-        .toList();
+    return ConfinementCheck.of(root).stream().toList();
   }
 }

@@ -570,22 +570,22 @@ class SetupPlanTest {
   }
 
   @Test
-  void theLineOnHaNamesAShareThatFollowsLinksOrOpensDevices() throws Exception {
-    String mount = "1 0 0:40 / " + directory + " rw%s - nfs4 nas:/a rw\n";
-    kvm1.write("/proc/self/mountinfo", mount.replace("%s", ""));
-    assertThat(kvm1.plan().text())
-        .containsPattern("all guests have HA.* is mounted without nosymfollow");
-    kvm1.write("/proc/self/mountinfo", mount.replace("%s", ",nosymfollow"));
-    assertThat(kvm1.plan().text()).contains("without nodev,", "add nodev to");
-    kvm1.write("/proc/self/mountinfo", mount.replace("%s", ",nodev"));
-    assertThat(kvm1.plan().text()).contains("without nosymfollow,", "add nosymfollow to");
-    kvm1.write("/proc/self/mountinfo", mount.replace("%s", ",nodev,nosymfollow"));
-    assertThat(kvm1.plan().text()).doesNotContain("is mounted without");
+  void aShareGetsItsMountOptionsInEachMode() throws Exception {
+    mountNfs(kvm1, "nfs", "rw");
+    String step = "is remounted with nosymfollow and nodev";
+    assertThat(kvm1.plan().text()).contains(step);
+    assertThat(kvm1.plan("locks-only").text()).contains(step);
+    assertThat(kvm1.plan("no-mount-options").text()).doesNotContain(step);
   }
 
   private void mountNfs(FakeHost host, String type) throws IOException {
+    mountNfs(host, type, "rw,nosymfollow,nodev");
+  }
+
+  private void mountNfs(FakeHost host, String type, String flags) throws IOException {
     host.write(
-        "/proc/self/mountinfo", "1 0 0:40 / %s rw - %s nas:/a rw\n".formatted(directory, type));
+        "/proc/self/mountinfo",
+        "1 0 0:40 / %s %s - %s nas:/a rw\n".formatted(directory, flags, type));
     host.write(RECOVERY, "N\n");
   }
 
@@ -603,11 +603,12 @@ class SetupPlanTest {
     assertThat(kvm1.plan("no-lock-recovery").text()).doesNotContain("recover_lost_locks");
 
     assertThat(kvm1.setUp().text()).contains("* the NFS client takes lost file locks again");
-    assertThat(kvm1.machine.file(RECOVERY)).hasContent("Y");
+    assertThat(kvm1.machine.file(RECOVERY)).hasContent("N");
     assertThat(Files.readAllLines(kvm1.machine.file(MODULE_OPTIONS)))
-        .contains("options nfs recover_lost_locks=1");
+        .contains("options nfs recover_lost_locks=0");
     assertThat(kvm1.plan().text()).doesNotContain("recover_lost_locks");
 
+    kvm1.write(RECOVERY, "Y\n"); // as the daemon does while guests run
     removeLockRecovery(kvm1);
     assertThat(kvm1.machine.file(RECOVERY)).hasContent("N");
     assertThat(kvm1.machine.file(MODULE_OPTIONS)).doesNotExist();

@@ -14,6 +14,7 @@ import static dev.leasehold.cluster.fault.Topic.FAILOVER;
 import static dev.leasehold.cluster.fault.Topic.HOST_ID;
 import static dev.leasehold.cluster.fault.Topic.LIBVIRT;
 import static dev.leasehold.cluster.fault.Topic.OUTAGE;
+import static dev.leasehold.cluster.fault.Topic.PERMISSIONS;
 import static dev.leasehold.cluster.fault.Topic.REPLICATION;
 import static dev.leasehold.cluster.fault.Topic.SHARED;
 import static dev.leasehold.cluster.fault.Topic.WATCHDOG;
@@ -230,6 +231,8 @@ public enum ProblemKind {
    * a store or a guest's disk, such as DRBD that can split.
    */
   STORAGE_UNSUITABLE(WARNING, REPLICATION),
+  /** A share with the store or with images is mounted without nosymfollow or nodev. */
+  MOUNT_OPTIONS_MISSING(WARNING, PERMISSIONS, MAY_BE_MUTED),
   /** A store has no room for another lease. */
   NO_ROOM_FOR_LEASES(WARNING, DAEMON, MAY_BE_MUTED),
   /** A command has found a flaw for which the daemon does not look. Its topic says where. */

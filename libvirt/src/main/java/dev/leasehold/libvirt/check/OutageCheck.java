@@ -7,12 +7,15 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.LockRecovery;
+import dev.leasehold.libvirt.LockRecovery.Locks;
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.SystemProgram;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -22,11 +25,8 @@ import java.util.stream.Stream;
  * It does not touch the shared storage.
  */
 public final class OutageCheck {
-  /** The NFS client's parameter that makes it take lost file locks again. */
-  public static final String RECOVER_LOST_LOCKS = "/sys/module/nfs/parameters/recover_lost_locks";
-
   private static final String SET_UP_LOCK_RECOVERY =
-      "run \"leasehold setup\" again, which sets recover_lost_locks";
+      "run \"leasehold setup\" again, which lets the daemon set recover_lost_locks";
 
   private static final Pattern LEASE_TIME = Pattern.compile("lease_time=([1-9][0-9]{0,5})");
   private static final int SHORT_LEASE_SECONDS = 20;
@@ -42,6 +42,7 @@ public final class OutageCheck {
     boolean failsOverFast = config.outages().failsOverFast();
     boolean isQuick = failsOverFast || config.fenceCommand().isPresent();
     List<CheckResult> found = of(host.root(), isQuick, storeAndImages(store), SystemProgram.REAL);
+    blockedRecovery(new LockRecovery(host.root()), store).ifPresent(found::add);
     if (failsOverFast) {
       found.add(
           Topic.OUTAGE.ok(
@@ -65,8 +66,8 @@ public final class OutageCheck {
   }
 
   /**
-   * Whether the store or a guest's disk is on NFS 4, and the client would not take lost file locks
-   * again.
+   * Whether the store or a guest's disk is on NFS 4, and neither the administrator nor the daemon
+   * makes the client take lost file locks again.
    *
    * @param root the parent of {@code /proc} and {@code /sys}
    */
@@ -75,13 +76,36 @@ public final class OutageCheck {
   }
 
   /** Returns the path of a store, and those of all images of this host's guests. */
-  static List<String> storeAndImages(String store) {
+  public static List<String> storeAndImages(String store) {
     return Stream.concat(Stream.of(store), GuestDisks.ofThisHost().stream()).toList();
   }
 
   /** Whether a finding is the warning for {@link #losesLocks}. */
   public static boolean isLostLocksWarning(CheckResult finding) {
-    return finding instanceof Problem problem && problem.subject().equals(RECOVER_LOST_LOCKS);
+    return finding instanceof Problem problem && problem.subject().equals(LockRecovery.PARAMETER);
+  }
+
+  /** Warns if the daemon is in charge of the recovery of locks, and the guests still lack it. */
+  static Optional<Problem> blockedRecovery(LockRecovery recovery, String store) {
+    if (!recovery.isManaged() || recovery.isOn()) {
+      return Optional.empty();
+    }
+    String risk = "guests on NFS 4 can get I/O errors after an outage of the network, because ";
+    return switch (recovery.locks(store)) {
+      case Locks.Unlocked _ -> Optional.empty();
+      case Locks.OfGuests _ ->
+          Optional.of(
+              Topic.OUTAGE.warning(
+                  risk + "the daemon has not set recover_lost_locks yet",
+                  "if that lasts, see: journalctl -u leasehold"));
+      case Locks.OfOtherProgram(String point) ->
+          Optional.of(
+              Topic.OUTAGE.warning(
+                  risk
+                      + "recover_lost_locks stays off while another program has a file lock in "
+                      + point,
+                  "run that program on another host; lslocks names it"));
+    };
   }
 
   private static Stream<CheckResult> nfs(Path root, boolean isQuick, List<String> paths) {
@@ -101,7 +125,8 @@ public final class OutageCheck {
               mount.point() + " is a soft mount, so an outage gives the guests I/O errors",
               "mount it with the option hard"));
     }
-    if (isVersion4 && !recoversLostLocks(root)) {
+    LockRecovery recovery = new LockRecovery(root);
+    if (isVersion4 && !recovery.isOn() && !recovery.isManaged()) {
       found.add(
           Topic.OUTAGE
               .warning(
@@ -110,7 +135,7 @@ public final class OutageCheck {
                        + " get I/O errors")
                       .formatted(mount.point()),
                   SET_UP_LOCK_RECOVERY)
-              .with(Field.FILE, RECOVER_LOST_LOCKS));
+              .with(Field.FILE, LockRecovery.PARAMETER));
     }
     if (isQuick && mount.locksAtServer() && !hasShortLeaseTime(root, mount)) {
       found.add(
@@ -136,10 +161,6 @@ public final class OutageCheck {
         .filter(it -> it.contains(" mounted on " + mount.point() + " with "))
         .flatMap(it -> LEASE_TIME.matcher(it).results())
         .anyMatch(it -> Integer.parseInt(it.group(1)) <= SHORT_LEASE_SECONDS);
-  }
-
-  private static boolean recoversLostLocks(Path root) {
-    return ProcFile.textOrEmpty(root.resolve(RECOVER_LOST_LOCKS.substring(1))).equals("Y");
   }
 
   /**

@@ -2,14 +2,15 @@
 package dev.leasehold.libvirt.check;
 
 import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.linux.Mounts;
+import dev.leasehold.linux.Mounts.Mount;
+import dev.leasehold.ondisk.ShellWord;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Optional;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * Finds the shares on which this host follows symbolic links or opens device nodes. libvirt does
@@ -17,6 +18,12 @@ import java.util.stream.Stream;
  * HA or after an outage (SECURITY.md). This check does not touch the shared storage.
  */
 public final class SymbolicLinkCheck {
+  /** The mount option that stops symbolic links. */
+  public static final String NOSYMFOLLOW = "nosymfollow";
+
+  /** The mount options that a share needs. */
+  public static final List<String> OPTIONS = List.of(NOSYMFOLLOW, "nodev");
+
   private SymbolicLinkCheck() {}
 
   /**
@@ -25,29 +32,44 @@ public final class SymbolicLinkCheck {
    * guests yet.
    */
   public static List<Problem> of(Path root, String store) {
-    // "status" runs this check, and parsing all guests takes long.
-    if (Mounts.below(root).byId().values().stream().allMatch(it -> warning(it).isEmpty())) {
+    // The daemon repeats this check, and parsing all guests takes long.
+    if (Mounts.below(root).byId().values().stream()
+        .allMatch(it -> !isShare(it) || missing(it).isEmpty())) {
       return List.of();
     }
-    return of(root, OutageCheck.storeAndImages(store));
+    return of(root, store, OutageCheck.storeAndImages(store));
   }
 
-  static List<Problem> of(Path root, List<String> paths) {
-    return Mounts.below(root).aboveAny(paths).flatMap(mount -> warning(mount).stream()).toList();
+  static List<Problem> of(Path root, String store, List<String> paths) {
+    return sharesOf(root, paths).stream()
+        .filter(mount -> !missing(mount).isEmpty())
+        .map(mount -> warning(mount, store))
+        .toList();
   }
 
-  private static Optional<Problem> warning(Mounts.Mount mount) {
-    String missing =
-        Stream.of("nosymfollow", "nodev")
-            .filter(flag -> !mount.flags().contains(flag))
-            .collect(Collectors.joining(" and "));
-    if (missing.isEmpty() || Sharing.of(mount.type()) != Sharing.SHARED) {
-      return Optional.empty();
-    }
-    return Optional.of(
-        Topic.PERMISSIONS.warning(
-            "%s is mounted without %s, so whoever controls that share can have libvirt give data of this host to a guest that is restarted"
+  /** Returns the mounts of shared file systems that contain any of these paths. */
+  public static List<Mount> sharesOf(Path root, List<String> paths) {
+    return Mounts.below(root).aboveAny(paths).filter(SymbolicLinkCheck::isShare).toList();
+  }
+
+  /** Returns those of the {@link #OPTIONS} that a mount lacks. */
+  public static List<String> missing(Mount mount) {
+    return OPTIONS.stream().filter(option -> !mount.flags().contains(option)).toList();
+  }
+
+  private static boolean isShare(Mount mount) {
+    return Sharing.of(mount.type()) == Sharing.SHARED;
+  }
+
+  private static Problem warning(Mount mount, String store) {
+    String missing = String.join(" and ", missing(mount));
+    return Topic.PERMISSIONS
+        .warning(
+            ProblemKind.MOUNT_OPTIONS_MISSING,
+            "%s is mounted without %s, so whoever controls that share can have libvirt give data of this host to a guest"
                 .formatted(mount.point(), missing),
-            "add " + missing + " to its options in /etc/fstab, and mount it again"));
+            "mount it with %s, and restart the daemon; \"leasehold setup %s\" does both while guests run"
+                .formatted(missing, ShellWord.of(store)))
+        .with(Field.FILE, mount.point());
   }
 }

@@ -8,6 +8,7 @@ import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.lease.Timing;
+import dev.leasehold.libvirt.LockRecovery;
 import dev.leasehold.linux.SystemProgram;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -50,7 +51,9 @@ class OutageCheckTest {
 
   @Test
   void aShareThatFollowsLinksIsNamedOnceAndOnlyIfItIsUsed() {
-    assertThat(SymbolicLinkCheck.of(root, List.of("/four/a", "/four/b", "/var/disk", "rbd:vms/a")))
+    assertThat(
+            SymbolicLinkCheck.of(
+                root, "/four/a", List.of("/four/a", "/four/b", "/var/disk", "rbd:vms/a")))
         .singleElement()
         .satisfies(it ->
             assertThat(it.cause()).startsWith("/four is mounted without nosymfollow and nodev,"));
@@ -73,6 +76,17 @@ class OutageCheckTest {
         .contains("may drop");
     write("sys/module/nfs/parameters/recover_lost_locks", "Y\n");
     assertThat(warnings(false, NO_MULTIPATH, "/four/a")).isEmpty();
+  }
+
+  @Test
+  void aProgramThatKeepsTheRecoveryOfLocksOffIsNamed() throws IOException {
+    write(LockRecovery.MODULE_OPTIONS.substring(1), "");
+    LockRecovery recovery = new LockRecovery(root);
+    assertThat(warnings(false, NO_MULTIPATH, "/four/a")).isEmpty();
+    assertThat(OutageCheck.blockedRecovery(recovery, "/four/a")).isEmpty();
+    write("proc/locks", "1: POSIX  ADVISORY  WRITE 77 00:28:9 0 EOF\n");
+    assertThat(OutageCheck.blockedRecovery(recovery, "/four/a").orElseThrow().cause())
+        .endsWith("another program has a file lock in /four");
   }
 
   @Test
