@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.host;
 
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.Sharing;
@@ -35,8 +36,11 @@ import java.util.function.Predicate;
 public final class Share {
   private static final Duration SEARCH_TIME = Duration.ofSeconds(5);
 
-  /** The most names that a search reads of one directory, and that it keeps for a later visit. */
-  private static final int MAX_NAMES = 100_000;
+  /** The most names that a search keeps of one directory, and for later visits. */
+  private static final int MAX_NAMES = 20_000;
+
+  /** The most names that a search reads of one directory. */
+  private static final int MAX_LISTED = 200_000;
 
   /** The directories in which file servers show snapshots and deleted files. */
   private static final Set<String> FORMER_FILES =
@@ -158,7 +162,7 @@ public final class Share {
       List<String> names = likelyFirst(entry.names());
       // Even a full queue takes the likeliest names of each directory.
       int room = Math.min(names.size(), Math.max(MAX_NAMES - queue.size(), 16));
-      isCutShort |= room < names.size() || entry.names().size() == MAX_NAMES;
+      isCutShort |= room < names.size() || entry.names().size() >= MAX_NAMES;
       for (int rank = 0; rank < room; rank++) {
         // The cost grows with the rank, so that one huge directory does not use up the time.
         int cost = next.cost() + Integer.SIZE - Integer.numberOfLeadingZeros(rank + 1);
@@ -187,13 +191,23 @@ public final class Share {
     List<String> plain = new ArrayList<>();
     List<String> others = new ArrayList<>();
     for (String name : names) {
-      String lower = name.toLowerCase(Locale.ROOT);
-      boolean isUsual = lower.contains("lease") || lower.contains("lock");
-      (name.lastIndexOf('.') > 0 ? others : isUsual ? usual : plain).add(name);
+      (name.lastIndexOf('.') > 0 ? others : isUsual(name) ? usual : plain).add(name);
     }
     usual.addAll(plain);
     usual.addAll(others);
     return usual;
+  }
+
+  private static boolean isUsual(String name) {
+    String lower = name.toLowerCase(Locale.ROOT);
+    return lower.contains("lease")
+        || lower.contains("lock")
+        || name.equals(LeaseholdConfig.LOCKSPACE);
+  }
+
+  /** Beyond the limit, a huge directory keeps only the usual names. */
+  private static boolean keep(String name, List<String> names) {
+    return names.size() < (isUsual(name) ? 2 * MAX_NAMES : MAX_NAMES) && names.add(name);
   }
 
   private static Entry read(Path path) throws IOException {
@@ -206,7 +220,7 @@ public final class Share {
       }
       // If the server squashes root, perhaps only the owner may read the directory.
       try (OpenDirectory directory = OpenDirectory.onStorage(path).asOwner()) {
-        var _ = directory.names(names::add, MAX_NAMES);
+        var _ = directory.names(name -> keep(name, names), MAX_LISTED);
       }
     } catch (IOException e) {
       if (Reason.isNoAnswer(e)) {
