@@ -40,6 +40,7 @@ import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.libvirt.leases.DiskLeases;
+import dev.leasehold.libvirt.leases.RevertWatch;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.FileCredentials;
 import dev.leasehold.linux.HostLimits;
@@ -255,6 +256,13 @@ final class Daemon {
           LinuxHost host =
               new LinuxHost(ports.storage(), ports.clock(), environment.stateDirectory());
           StoreSplitNotes.install(manager, host);
+          if (configuration
+              .settings()
+              .leases()
+              .flatMap(it -> it.config().virtlockdSocket())
+              .isPresent()) {
+            RevertWatch.prepare(manager);
+          }
           return manager;
         });
   }

@@ -45,8 +45,12 @@ import picocli.CommandLine.Option;
         """
         Removes the files of leases that no guest on any host holds. Each lease is
         acquired exclusively, cleared on the disk, and removed. A guest that is being
-        started at that moment, on any host, gets the lease or a new one. No data is
-        lost: a lease is created again when its disk is used again.
+        started at that moment, on any host, gets the lease or a new one.
+
+        A lease is created again when its disk is used again, but its record of the
+        disk's last user is lost. A definition from before an external snapshot is then
+        no longer refused. The leases of a guest whose memory is saved are kept, because
+        its restore needs that record.
 
         The command works through this host's daemon if that has joined the lease
         directory. Otherwise it joins by itself, which takes two io timeouts. It also

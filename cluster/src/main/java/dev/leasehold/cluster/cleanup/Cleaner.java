@@ -132,6 +132,8 @@ public final class Cleaner {
       addItem(lease, owned ? Outcome.IN_USE : Outcome.RECENT, "last written " + age(lease));
     } else if (reserved.contains(lease.name())) {
       addItem(lease, owned ? Outcome.IN_USE : Outcome.KEPT, "its guest has high availability");
+    } else if (isNeededForRestore(lease)) {
+      addItem(lease, owned ? Outcome.IN_USE : Outcome.KEPT, "the memory of its guest is saved");
     } else if (options.onlyGone() && lease.state() != DiskState.GONE) {
       addItem(lease, Outcome.KEPT, "unused, but its disk may still exist");
     } else if (options.dryRun() && owned) {
@@ -141,6 +143,12 @@ public final class Cleaner {
     } else {
       candidates.add(lease);
     }
+  }
+
+  /** Without the lease, a restore could not tell whether the disk was used since the save. */
+  private static boolean isNeededForRestore(Surveyed lease) {
+    return lease.entry().hasSavedMemory()
+        && !KnownDisks.isGone(lease.disk().orElse(lease.entry().notedDisk()));
   }
 
   private void removeLeftover(Surveyed file, String message) {

@@ -22,6 +22,7 @@ import dev.leasehold.ondisk.DeviceLayout;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;
@@ -268,14 +269,17 @@ final class DeviceStore extends LeaseStore {
         leader = LeaderRecord.decode(head.bytes(), 0);
       }
       Geometry sizes = Geometry.ofLeader(leader.flags(), leader.sectorSize());
-      Optional<HolderNote> note =
-          new LeaseArea(slot, 0, sizes).readRecord(sizes.noteOffset(), TIMEOUT, HolderNote::decode);
+      LeaseArea area = new LeaseArea(slot, 0, sizes);
+      Optional<HolderNote> note = area.readRecord(sizes.noteOffset(), TIMEOUT, HolderNote::decode);
+      Optional<LastWriter> writer =
+          area.readRecord(sizes.lastWriterOffset(), TIMEOUT, LastWriter::decode);
       return Optional.of(
           new StoreEntry(
               name,
               Content.LEASE,
               !leader.isFree(),
               note.map(HolderNote::diskPath).orElse(""),
+              writer.filter(LastWriter::saved).isPresent(),
               sizes.alignSize(),
               Instant.ofEpochSecond(note.map(HolderNote::acquiredAt).orElse(0L))));
     } catch (StorageException e) {
@@ -283,7 +287,8 @@ final class DeviceStore extends LeaseStore {
         throw new IOException(e.getMessage(), e);
       }
       return Optional.of(
-          new StoreEntry(name, Content.HALF_REMOVED, false, "", DeviceLayout.AREA, Instant.EPOCH));
+          new StoreEntry(
+              name, Content.HALF_REMOVED, false, "", false, DeviceLayout.AREA, Instant.EPOCH));
     } catch (LeaseException e) {
       throw new IOException(e.getMessage(), e);
     }

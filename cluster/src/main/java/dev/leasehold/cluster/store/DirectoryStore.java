@@ -238,6 +238,7 @@ final class DirectoryStore extends LeaseStore {
               contentOf(peek),
               peek.owned(),
               peek.disk(),
+              peek.hasSavedMemory(),
               file.get().size(),
               file.get().modified()));
     } catch (NoSuchFileException e) {

@@ -5,6 +5,7 @@ import dev.leasehold.cluster.store.StoreEntry.Content;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import java.io.IOException;
@@ -21,13 +22,19 @@ import java.util.Set;
  * @param content what the file seems to be
  * @param owned whether the leader names an owner
  * @param disk the path in the last exclusive holder's note, empty if there is none
+ * @param hasSavedMemory whether the record of the last writer says that its memory is saved
  */
-record LeasePeek(Content content, boolean owned, String disk) {
+record LeasePeek(Content content, boolean owned, String disk, boolean hasSavedMemory) {
   private static final int SECTOR = 4096;
   private static final int PART = 1 << 16;
 
   /** The possible sizes of a lease file: 1, 2, 4 and 8 MiB (docs/spec/ondisk.md 2). */
   private static final Set<Long> LEASE_SIZES = Set.of(1L << 20, 2L << 20, 4L << 20, 8L << 20);
+
+  /** Creates the result for a file that is no lease. */
+  LeasePeek(Content content, boolean owned, String disk) {
+    this(content, owned, disk, false);
+  }
 
   /** Reads and classifies a file. */
   static LeasePeek at(OpenDirectory directory, String name) throws IOException {
@@ -36,7 +43,8 @@ record LeasePeek(Content content, boolean owned, String disk) {
       if (head.length == SECTOR) {
         LeaderRecord leader = LeaderRecord.decode(MemorySegment.ofArray(head), 0);
         if (leader.magic() == LeaderRecord.PAXOS_MAGIC) {
-          return new LeasePeek(Content.LEASE, !leader.isFree(), noted(channel, leader));
+          return new LeasePeek(
+              Content.LEASE, !leader.isFree(), noted(channel, leader), isSaved(channel, leader));
         }
         if (leader.isCleared()) {
           return new LeasePeek(Content.CLEARED, false, noted(channel, leader));
@@ -57,6 +65,19 @@ record LeasePeek(Content content, boolean owned, String disk) {
           : HolderNote.decode(MemorySegment.ofArray(note), 0).map(HolderNote::diskPath).orElse("");
     } catch (LeaseException e) {
       return "";
+    }
+  }
+
+  private static boolean isSaved(SeekableByteChannel channel, LeaderRecord leader)
+      throws IOException {
+    try {
+      Geometry geometry = Geometry.ofLeader(leader.flags(), leader.sectorSize());
+      byte[] writer = read(channel, geometry.lastWriterOffset(), LastWriter.SIZE);
+      return LastWriter.decode(MemorySegment.ofArray(writer), 0)
+          .filter(LastWriter::saved)
+          .isPresent();
+    } catch (LeaseException e) {
+      return false;
     }
   }
 

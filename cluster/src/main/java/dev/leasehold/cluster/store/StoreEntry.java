@@ -9,11 +9,18 @@ import java.time.Instant;
  *
  * @param owned whether its leader record names an owner
  * @param notedDisk the path in the note of its last exclusive holder; empty if there is none
+ * @param hasSavedMemory whether the memory of the guest that has run last on its disk is saved
  * @param bytes how much space it takes
  * @param written when it was last taken, released or made, as far as the store keeps that
  */
 public record StoreEntry(
-    String name, Content content, boolean owned, String notedDisk, long bytes, Instant written) {
+    String name,
+    Content content,
+    boolean owned,
+    String notedDisk,
+    boolean hasSavedMemory,
+    long bytes,
+    Instant written) {
 
   /** What an entry seems to be. */
   public enum Content {

@@ -3,6 +3,7 @@ package dev.leasehold.engine;
 
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.holder.KillPath;
 import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.holder.Restrictions;
@@ -27,6 +28,7 @@ import dev.leasehold.ondisk.Name;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 
 /**
@@ -81,15 +83,32 @@ public interface Leases {
   void endWithProcess(HolderId holder);
 
   /**
-   * Lets the leases of a holder outlast it, so that a successor on this host can adopt them without
-   * a gap. They become orphans, and the caller must release those that nobody adopts ({@link
+   * Lets a holder be <i>retained</i> after its process has exited: it stays registered, and keeps
+   * its leases until {@link #unregister} or {@link #passOn}, or until one of them is lost. The
+   * journal lists it like any other holder.
+   *
+   * @param isRetained is asked once, when the holder has ended; it must not block. If it says no,
+   *     the leases are released as usual. It is not asked if the holder has no lease, or a lost one
+   */
+  void retainAfterExit(HolderId holder, BooleanSupplier isRetained);
+
+  /**
+   * Chooses the holders of the previous process that are {@linkplain #retainAfterExit retained} if
+   * they have exited. Call this before {@link LeaseManager#resume}.
+   */
+  void retainResumed(Predicate<HolderSnapshot> isRetained);
+
+  /** Returns the holders that are {@linkplain #retainAfterExit retained} now. */
+  List<HolderSnapshot> retained();
+
+  /**
+   * Ends a retained holder, so that a successor on this host can adopt its leases without a gap.
+   * They become orphans, and the caller must release those that nobody adopts ({@link
    * #releaseOrphans}). Unlike persistent leases they are released if this program is restarted.
    *
-   * @param hasSuccessor is asked once, when the holder has ended, with the leases that it had; it
-   *     must not block. If it says no, the leases are released as usual. It is not asked if one of
-   *     the leases is lost
+   * @return those leases; none if the holder is not retained
    */
-  void keepForSuccessor(HolderId holder, Predicate<List<GrantedLease>> hasSuccessor);
+  List<GrantedLease> passOn(HolderId holder);
 
   /**
    * Sets the program to run in place of SIGTERM; leases acquired earlier keep their former program

@@ -29,6 +29,8 @@ import java.util.UUID;
  * @param since when that process began to run on the disk, in whole milliseconds
  * @param overlay the image that the guest writes to instead, if the disk has become its backing
  *     file; else empty. A path that is too long for the record is left out
+ * @param saved whether the guest's memory was saved to a file, and no process has run on the disk
+ *     since. A cleanup keeps such a lease, because a restore needs this record
  */
 public record LastWriter(
     UUID guest,
@@ -37,13 +39,17 @@ public record LastWriter(
     long pid,
     long pidStart,
     Instant since,
-    String overlay) {
-  private static final int SIZE = 512;
+    String overlay,
+    boolean saved) {
+  /** The size of the record in bytes, whatever the sector size. */
+  public static final int SIZE = 512;
 
   /** "LEASEWRI" as stored. */
   private static final long MAGIC = 0x495257455341454CL;
 
   private static final short VERSION = 1;
+  private static final int FLAGS_OFFSET = 10;
+  private static final short SAVED = 1;
   private static final int UUID_OFFSET = 16;
   private static final int NUMBERS_OFFSET = 32;
   private static final int TEXTS_OFFSET = 56;
@@ -69,9 +75,26 @@ public record LastWriter(
     }
   }
 
+  /** Creates the record of a process whose memory is not saved. */
+  public LastWriter(
+      UUID guest,
+      String guestName,
+      String hostName,
+      long pid,
+      long pidStart,
+      Instant since,
+      String overlay) {
+    this(guest, guestName, hostName, pid, pidStart, since, overlay, false);
+  }
+
+  /** Returns a copy that says whether the guest's memory is saved. */
+  public LastWriter withSaved(boolean isSaved) {
+    return new LastWriter(guest, guestName, hostName, pid, pidStart, since, overlay, isSaved);
+  }
+
   /** Returns a copy with another overlay, or with none if {@code image} is empty. */
   public LastWriter withOverlay(String image) {
-    return new LastWriter(guest, guestName, hostName, pid, pidStart, since, image);
+    return new LastWriter(guest, guestName, hostName, pid, pidStart, since, image, saved);
   }
 
   /** Writes the whole sector at {@code offset}; everything after the record is zero. */
@@ -79,7 +102,7 @@ public record LastWriter(
     Bytes.zero(segment, offset, sectorSize);
     ByteBuffer out = ByteBuffer.allocate(SIZE).order(ByteOrder.LITTLE_ENDIAN);
     MemorySegment bytes = MemorySegment.ofBuffer(out);
-    out.putLong(MAGIC).putShort(VERSION);
+    out.putLong(MAGIC).putShort(VERSION).putShort(saved ? SAVED : 0);
     Bytes.putUuid(bytes, UUID_OFFSET, guest);
     out.position(NUMBERS_OFFSET).putLong(pid).putLong(pidStart).putLong(since.toEpochMilli());
     for (String text : List.of(guestName, hostName, overlay)) {
@@ -118,7 +141,8 @@ public record LastWriter(
               pid,
               pidStart,
               since,
-              /* overlay= */ HolderNote.nextText(in)));
+              /* overlay= */ HolderNote.nextText(in),
+              (in.getShort(FLAGS_OFFSET) & SAVED) != 0));
     } catch (CharacterCodingException | BufferUnderflowException | IllegalArgumentException e) {
       // Anyone who can write to the storage can forge a checksum, so the fields are not trusted.
       return Optional.empty();

@@ -28,6 +28,8 @@ class LastWriterTest {
   @Test
   void whatIsEncodedIsDecoded() {
     assertThat(LastWriter.decode(MemorySegment.ofArray(encoded(WRITER)), 0)).hasValue(WRITER);
+    LastWriter saved = WRITER.withSaved(true);
+    assertThat(LastWriter.decode(MemorySegment.ofArray(encoded(saved)), 0)).hasValue(saved);
   }
 
   /** A path that was cut would name another file. */

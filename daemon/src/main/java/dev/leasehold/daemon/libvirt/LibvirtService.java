@@ -27,11 +27,13 @@ import dev.leasehold.libvirt.check.ReplicationCheck;
 import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.client.Libvirt;
 import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.domain.LibvirtProcesses;
 import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.libvirt.leases.DiskLeases.LeaseProblem;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.libvirt.leases.Log;
 import dev.leasehold.libvirt.leases.ResumeOverride;
+import dev.leasehold.libvirt.leases.RevertWatch;
 import dev.leasehold.libvirt.virtlockd.server.VirtlockdServer;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.HostName;
@@ -55,6 +57,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
+import java.util.UUID;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -79,6 +82,9 @@ public final class LibvirtService extends Service {
   /** How often to scan for guests that have never asked for their leases. */
   private static final Duration UNKNOWN_GUESTS = Duration.ofSeconds(1);
 
+  /** How often to look for leases that are retained for a revert. */
+  private static final Duration REVERTS = Duration.ofSeconds(1);
+
   /** One connection stays open for every running guest. */
   private static final int MAX_CONNECTIONS = 16_384;
 
@@ -87,6 +93,7 @@ public final class LibvirtService extends Service {
   private final Cluster cluster;
   private final DiskLeases leases;
   private final Libvirt libvirt;
+  private final RevertWatch reverts;
   private volatile Optional<VirtlockdServer> server = Optional.empty();
   private volatile Optional<Path> made = Optional.empty();
   private volatile Optional<RebindingListener> socket = Optional.empty();
@@ -117,6 +124,8 @@ public final class LibvirtService extends Service {
             config,
             startListener,
             clusterService.log());
+    this.reverts =
+        new RevertWatch(context.manager(), context.world(), this::isBusyWith, clusterService.log());
   }
 
   /** Turns failed joins and unprotected guests into events, and writes the rest to the log. */
@@ -184,6 +193,7 @@ public final class LibvirtService extends Service {
         new VirtlockdServer(listener, leases, uid, MAX_CONNECTIONS, context.log()::log);
     server = Optional.of(started);
     started.start();
+    repeat("leasehold-reverts", REVERTS, reverts::poll);
     repeat("leasehold-directory", POLL_INTERVAL, this::pollStore);
     repeat("leasehold-layers", POLL_INTERVAL, this::pollLayers);
     if (context.environment().ownsState()) {
@@ -213,6 +223,18 @@ public final class LibvirtService extends Service {
       libvirt.resume(guest.uuid());
     } catch (LibvirtException e) {
       throw LeaseFailure.unavailable("the daemon keeps trying to resume it: " + e.message());
+    }
+  }
+
+  private boolean isBusyWith(UUID guest) {
+    if (LibvirtProcesses.daemons().isEmpty()) {
+      return false; // A job ends with libvirt's daemon, and a call would start a new one.
+    }
+    try {
+      var _ = libvirt.state(guest);
+      return false;
+    } catch (LibvirtException e) {
+      return !e.isRefusal();
     }
   }
 

@@ -4,6 +4,7 @@ package dev.leasehold.libvirt.client;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.libvirt.client.GuestWatch.Ending;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
+import dev.leasehold.libvirt.domain.LibvirtProcesses;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
@@ -104,8 +105,8 @@ public record GuestLog(Optional<DomainState> reason, Optional<Sender> signal) {
   }
 
   private static Optional<PidFile> daemonPidFile() {
-    Path run = LibvirtDaemon.pidDirectory();
-    return LibvirtDaemon.NAMES.stream()
+    Path run = LibvirtProcesses.pidDirectory();
+    return LibvirtProcesses.DAEMONS.stream()
         .flatMap(name -> pidFile(run, name + ".pid").stream())
         .max(Comparator.comparing(PidFile::written));
   }
@@ -151,7 +152,7 @@ public record GuestLog(Optional<DomainState> reason, Optional<Sender> signal) {
     if (pid == null) {
       return Sender.STRANGER; // The kernel or a process outside QEMU's namespace has sent it.
     }
-    if (LibvirtDaemon.NAMES.contains(name.substring(name.lastIndexOf('/') + 1))
+    if (LibvirtProcesses.DAEMONS.contains(name.substring(name.lastIndexOf('/') + 1))
         || daemon.filter(it -> it.pid().equals(pid)).isPresent()) {
       return Sender.LIBVIRT;
     }

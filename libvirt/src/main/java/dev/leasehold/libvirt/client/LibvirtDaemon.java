@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.client;
 
-import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.libvirt.domain.LibvirtProcesses;
 import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.SystemProgram;
 import java.io.IOException;
@@ -16,9 +16,6 @@ import java.util.Optional;
  */
 @FunctionalInterface
 interface LibvirtDaemon {
-  /** The monolithic daemon, and the modular one that runs QEMU. */
-  List<String> NAMES = List.of("libvirtd", "virtqemud");
-
   /** What the process of the daemon does. */
   enum Presence {
     /** There is no process, or systemd is stopping it. */
@@ -31,37 +28,31 @@ interface LibvirtDaemon {
   /** Says what the daemon's process does now. */
   Presence presence();
 
-  /** Returns the directory of the daemon's pid file on this host, which is root's. */
-  static Path pidDirectory() {
-    boolean isOfSystem = ConfigFiles.RUNNING_GUESTS.startsWith("/run/libvirt");
-    return isOfSystem ? Path.of("/run") : ConfigFiles.LIBVIRT;
-  }
-
   /** Returns the daemon of this host. */
   static LibvirtDaemon ofThisHost() {
     SystemProgram programs =
         Files.isDirectory(Path.of("/run/systemd/system"))
             ? SystemProgram.within(5)
             : _ -> Optional.empty();
-    return in(pidDirectory(), programs);
+    return in(LibvirtProcesses.pidDirectory(), programs);
   }
 
   /** Returns the daemon whose pid file lies in a directory. */
   static LibvirtDaemon in(Path directory, SystemProgram programs) {
     return () ->
-        NAMES.stream()
-            .map(name -> presence(directory.resolve(name + ".pid"), name, programs))
+        LibvirtProcesses.DAEMONS.stream()
+            .map(name -> presence(directory, name, programs))
             .max(Presence::compareTo)
             .orElseThrow();
   }
 
-  private static Presence presence(Path pidFile, String name, SystemProgram programs) {
+  private static Presence presence(Path directory, String name, SystemProgram programs) {
     try {
-      int pid = Files.exists(pidFile) ? Integer.parseInt(Files.readString(pidFile).strip()) : 0;
-      if (pid <= 0 || !ProcFile.name(pid).equals(name) || ProcFile.ending(pid)) {
+      Optional<Integer> pid = LibvirtProcesses.daemon(directory, name);
+      if (pid.isEmpty()) {
         return Presence.ABSENT;
       }
-      if (ProcFile.Stat.of(ProcFile.of(pid)).isStopped()) {
+      if (ProcFile.Stat.of(ProcFile.of(pid.get())).isStopped()) {
         return Presence.FROZEN;
       }
       // A daemon that is being stopped closes its connections long before it exits.
@@ -70,8 +61,8 @@ interface LibvirtDaemon {
               .run("systemctl", "show", "--property=ActiveState", "--value", name + ".service")
               .equals(Optional.of(List.of("deactivating")));
       return isBeingStopped ? Presence.ABSENT : Presence.RUNNING;
-    } catch (IOException | NumberFormatException e) {
-      return Presence.ABSENT; // The daemon has just exited, or has not written its pid yet.
+    } catch (IOException e) {
+      return Presence.ABSENT; // The daemon has just exited.
     }
   }
 }

@@ -3,11 +3,12 @@ package dev.leasehold.libvirt.leases;
 
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.NetworkDisks;
-import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.libvirt.domain.DomainDisk;
+import dev.leasehold.libvirt.domain.DomainStatus.Operation;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LastWriter;
@@ -27,9 +28,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * What has happened to the disks of one guest, by the {@link LastWriter} records in their leases. A
- * lease keeps two guests from using a disk at the same time. This class keeps a guest from using a
- * disk that another process has changed: with saved memory that is stale, or by a definition from
- * before a snapshot (docs/guide/libvirt.md).
+ * lease keeps two guests from using a disk at the same time. This class writes those records, and
+ * keeps a guest from starting by a definition from before a snapshot (docs/guide/libvirt.md).
+ * {@link RestoreCheck} and {@link StaleMemory} judge a guest's memory by them.
  *
  * <p>All methods block on storage. Only one call may run at a time.
  */
@@ -43,14 +44,14 @@ final class DiskHistory {
   private final HolderId holder;
   private final ProcessId process;
 
-  /** The overlay that each image's record is known to name; empty for a disk of the guest. */
-  private final Map<String, String> recorded = new ConcurrentHashMap<>();
+  /** The last change that was made to the record in each lease. */
+  private final Map<ResourceId, Change> made = new ConcurrentHashMap<>();
 
-  /** The record that each image is known to have, in case the file of its lease is removed. */
-  private final Map<String, LastWriter> known = new ConcurrentHashMap<>();
+  /** The record that each lease is known to have, in case its file is removed. */
+  private final Map<ResourceId, LastWriter> known = new ConcurrentHashMap<>();
 
-  /** The images whose records have named this very process. */
-  private final Set<String> written = ConcurrentHashMap.newKeySet();
+  /** The leases whose records have named this very process. */
+  private final Set<ResourceId> written = ConcurrentHashMap.newKeySet();
 
   DiskHistory(GuestServices services, Guest guest, HolderId holder, ProcessId process) {
     this.services = services;
@@ -117,83 +118,14 @@ final class DiskHistory {
     return "To discard all that the guest has written since that snapshot, run instead"
         + (NetworkDisks.is(overlay)
             ? " \"leasehold cleanup --older-than 0\". That removes the leases of all stopped"
-                + " guests, whose outdated definitions and saved memory are then not refused any"
-                + " more"
+                + " guests, whose outdated definitions are then not refused any more"
             : ": mv -n %s %s"
                 .formatted(ShellWord.of(overlay), ShellWord.of(overlay + ".discarded")));
   }
 
-  /**
-   * Refuses a restore from a {@code managedsave} file that is older than the last use of a disk.
-   * This check is for a process that did not have the file open itself at its start: with {@code
-   * --bypass-cache} a helper process reads it.
-   */
-  void requireFreshManagedSave(GuestNeeds needs, GuestLeases leases) throws LeaseFailure {
-    Optional<SavedMemory> saved =
-        services.files().get("the memory of " + guest, () -> SavedMemory.managed(guest));
-    if (saved.isEmpty()) {
-      services
-          .log()
-          .warn(
-              guest
-                  + " is restored from a file that is not known here: if somebody else has used its"
-                  + " disks since it was saved, its memory state is stale, so stop it and boot it"
-                  + " again");
-      return;
-    }
-    for (Wanted wanted : needs.exclusive()) {
-      for (Need lease : leases.heldFor(wanted)) {
-        requireUnchangedSince(saved.get(), lease, read(lease));
-      }
-    }
-  }
-
-  /** Refuses a restore if a guest or a command has used the disk since the memory was saved. */
-  void requireUnchangedSince(SavedMemory memory, Need lease, Optional<LastWriter> last)
-      throws LeaseFailure {
-    Optional<String> user =
-        last.filter(writer -> writer.since().isAfter(memory.written())).map(DiskHistory::describe);
-    if (user.isEmpty()) {
-      user = otherHolderSince(memory.written(), lease);
-    }
-    if (user.isPresent()) {
-      throw new LeaseFailure(
-          LeaseFailure.Kind.BUSY,
-          ("%s was in use by %s, after the memory of guest %s was saved (%s): that memory state is"
-               + " stale, and would damage the disk; to discard it and boot the guest: virsh start"
-               + " --force-boot %s. If you have put the disk back to what it was then, restore a"
-               + " copy of %s")
-              .formatted(
-                  lease.described(),
-                  user.get(),
-                  guest.name(),
-                  shown(memory.written()),
-                  ShellWord.of(guest.name()),
-                  memory.file()));
-    }
-  }
-
-  /**
-   * Finds another holder that has had the lease since a time. Commands and guests of the sanlock
-   * plugin leave only a holder's note, without a UUID.
-   */
-  private Optional<String> otherHolderSince(Instant time, Need lease) throws LeaseFailure {
-    try {
-      return manager.leases().notes(lease.where()).stream()
-          .filter(note -> !note.shared() && note.guestUuid().isEmpty())
-          .filter(note -> !note.holderName().equals(Claim.HOLDER))
-          .filter(note -> Instant.ofEpochSecond(note.acquiredAt()).isAfter(time))
-          .findFirst()
-          .map(note -> note.describe(services.world().clock().wallTime(), ZoneId.systemDefault()));
-    } catch (LeaseException e) {
-      Refusals.requireAnswer(lease.described(), e);
-      return Optional.empty();
-    }
-  }
-
   /** Whether the record of a lease's disk has named this very process. Does not block. */
   boolean hasRecordedItself(Need lease) {
-    return lease.disk().filter(written::contains).isPresent();
+    return written.contains(lease.id());
   }
 
   boolean isOwn(LastWriter writer) {
@@ -211,7 +143,7 @@ final class DiskHistory {
             shown(writer.since()));
   }
 
-  private static String shown(Instant time) {
+  static String shown(Instant time) {
     return TIME.format(time.atZone(ZoneId.systemDefault()));
   }
 
@@ -229,12 +161,18 @@ final class DiskHistory {
     List<Runnable> ofBackingFiles = new ArrayList<>();
     List<Runnable> ofDisks = new ArrayList<>();
     AtomicBoolean isDone = new AtomicBoolean(true);
+    Instant now = services.world().clock().wallTime();
     for (Wanted wanted : needs.listed().values()) {
-      Optional<Change> change = change(wanted, needs, writes).filter(it -> !isMade(it));
-      Optional<Need> lease = change.flatMap(_ -> leases.heldFor(wanted).stream().findFirst());
-      if (lease.isPresent()) {
-        List<Runnable> jobs = wanted instanceof Wanted.Backing ? ofBackingFiles : ofDisks;
-        jobs.add(() -> isDone.compareAndSet(true, make(change.orElseThrow(), lease.get())));
+      Optional<Change> change = change(wanted, needs, writes);
+      if (change.isEmpty()) {
+        continue;
+      }
+      // Every lease gets the record, because another path of the image leads to only some of them.
+      for (Need lease : leases.heldFor(wanted)) {
+        if (!isMade(change.get(), lease)) {
+          List<Runnable> jobs = wanted instanceof Wanted.Backing ? ofBackingFiles : ofDisks;
+          jobs.add(() -> isDone.compareAndSet(true, make(change.orElseThrow(), lease, now)));
+        }
       }
     }
     services.world().tasks().runAll("records of " + guest, ofBackingFiles);
@@ -248,66 +186,71 @@ final class DiskHistory {
    * @param overlay empty if the image is no backing file of the guest
    * @param runs whether this process runs on the image. If not, the record is changed only if it is
    *     this guest's already, so the records of templates are left alone
+   * @param saves whether libvirt is saving the guest's memory
    */
-  private record Change(String image, String overlay, boolean runs) {}
+  private record Change(String overlay, boolean runs, boolean saves) {}
 
   private static Optional<Change> change(Wanted wanted, GuestNeeds needs, boolean writes) {
     return switch (wanted) {
       // The base of a commit is written to, but stays the backing file of the guest's overlay.
       case Wanted.Disk(String path, boolean shared) when !shared && !needs.isBackingFile(path) ->
-          Optional.of(new Change(path, "", writes));
-      case Wanted.Backing(String path, Wanted.Disk disk) when Planner.isLasting(disk) ->
-          Optional.of(new Change(path, disk.path(), false));
+          Optional.of(new Change("", writes, needs.is(Operation.SAVE)));
+      case Wanted.Backing(_, Wanted.Disk disk) when Planner.isLasting(disk) ->
+          Optional.of(new Change(disk.path(), false, false));
       default -> Optional.empty();
     };
   }
 
-  private boolean isMade(Change change) {
-    return change.overlay().equals(recorded.get(change.image()))
-        && (!change.runs() || written.contains(change.image()));
+  private boolean isMade(Change change, Need lease) {
+    Change last = made.get(lease.id());
+    return last != null
+        && last.overlay().equals(change.overlay())
+        && last.saves() == change.saves()
+        && (!change.runs() || written.contains(lease.id()));
   }
 
   /** Applies a change to a record, and returns whether the record is up to date now. */
-  private boolean make(Change change, Need lease) {
+  private boolean make(Change change, Need lease, Instant now) {
     try {
       Optional<LastWriter> last = manager.leases().lastWriter(lease.where());
-      Optional<LastWriter> base = last.or(() -> Optional.ofNullable(known.get(change.image())));
+      Optional<LastWriter> base = last.or(() -> Optional.ofNullable(known.get(lease.id())));
       Optional<LastWriter> next =
           change.runs()
-              ? base.filter(this::isOwn).or(() -> Optional.of(thisProcess()))
+              ? base.filter(this::isOwn).or(() -> Optional.of(thisProcess(now)))
               : base.filter(writer -> writer.guest().equals(guest.uuid()));
-      next = next.map(writer -> writer.withOverlay(change.overlay()));
+      // The saved memory of an earlier process stays valid until this process runs.
+      next =
+          next.map(it ->
+              it.withOverlay(change.overlay())
+                  .withSaved(change.saves() || (it.saved() && !isOwn(it))));
       if (next.isPresent() && !next.equals(last)) {
         manager.leases().setLastWriter(holder, lease.id(), next.get());
       }
       if (change.runs()) {
-        written.add(change.image());
+        written.add(lease.id());
       }
-      next.ifPresent(it -> known.put(change.image(), it));
-      recorded.put(change.image(), change.overlay());
+      next.ifPresent(it -> known.put(lease.id(), it));
+      made.put(lease.id(), change);
       return true;
     } catch (LeaseException e) {
-      services.log().debug(guest + ": the record of disk " + change.image() + ": " + e.detail());
+      services.log().debug(guest + ": the record of " + lease.described() + ": " + e.detail());
       return false;
     }
   }
 
-  /**
-   * Has the next {@link #update} write the record of an image again, because its lease has a new
-   * file.
-   */
-  void recordAgain(String image) {
-    recorded.remove(image);
+  /** Has the next {@link #update} write the record of a lease again, because it has a new file. */
+  void recordAgain(ResourceId lease) {
+    made.remove(lease);
   }
 
-  private LastWriter thisProcess() {
+  private LastWriter thisProcess(Instant since) {
     return new LastWriter(
         guest.uuid(),
         guest.name(),
         services.config().hostName().orElseGet(HostName::current),
         process.pid(),
         process.startTicks(),
-        services.world().clock().wallTime(),
+        since,
         "");
   }
 
@@ -318,12 +261,12 @@ final class DiskHistory {
   void leave(Wanted wanted, Need lease, GuestNeeds needs) {
     // If the guest keeps the disk but no longer uses the backing file, a block job has made the
     // disk independent of that file.
-    if (wanted instanceof Wanted.Backing(String path, Wanted.Disk disk)
+    if (wanted instanceof Wanted.Backing(_, Wanted.Disk disk)
         && needs.wanted().containsKey(disk.key())) {
-      boolean _ = make(new Change(path, "", false), lease);
+      boolean _ = make(new Change("", false, false), lease, services.world().clock().wallTime());
     }
-    lease.disk().ifPresent(recorded::remove);
-    lease.disk().ifPresent(written::remove);
-    lease.disk().ifPresent(known::remove);
+    made.remove(lease.id());
+    written.remove(lease.id());
+    known.remove(lease.id());
   }
 }

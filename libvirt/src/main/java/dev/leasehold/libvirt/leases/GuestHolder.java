@@ -84,6 +84,7 @@ final class GuestHolder {
   private final Handover handover;
   private final DiskHistory history;
   private final StaleMemory memory;
+  private final RestoreCheck restore;
   private final UnwantedPause pause;
   private final Announcements announcements = new Announcements();
   private final ReentrantLock turn = new ReentrantLock(true);
@@ -113,12 +114,6 @@ final class GuestHolder {
   private boolean wasAllowedToRun;
 
   /**
-   * Whether the process had no file of saved memory open at its start. It may be a restore all the
-   * same, which is then checked later.
-   */
-  private boolean mayBeRestored;
-
-  /**
    * The disks whose leases are shared with the destination of a migration, or are about to be.
    * libvirt's further calls to release them are answered without waiting for that.
    */
@@ -126,6 +121,12 @@ final class GuestHolder {
 
   private volatile long sharedAt;
   private volatile Optional<DomainStatus.Job> startedBy = Optional.empty();
+
+  /**
+   * The last status file, if it had a job. libvirt removes the file soon after the process's exit.
+   */
+  private volatile Optional<DomainStatus> lastJobStatus = Optional.empty();
+
   private volatile Optional<String> limitation = Optional.empty();
 
   /**
@@ -143,6 +144,7 @@ final class GuestHolder {
     this.migration = new MigrationLease(services, guest, held);
     this.history = new DiskHistory(services, guest, id, process.id());
     this.memory = new StaleMemory(services, held, history, process.id(), memo);
+    this.restore = new RestoreCheck(services, guest, history, memo);
     this.handover = new Handover(() -> migration.hasDestination(memory::noteDestination));
     this.pause = new UnwantedPause(services, held, memory, memo);
     this.memo = memo;
@@ -206,7 +208,11 @@ final class GuestHolder {
 
   /** The guest's status file as it is now; empty if it is missing or of an unknown shape. */
   Optional<DomainStatus> status() {
-    return statusFile.read().filter(this::isOwn);
+    Optional<DomainStatus> status = statusFile.read().filter(this::isOwn);
+    if (status.isPresent()) {
+      lastJobStatus = status.filter(DomainStatus::hasJob);
+    }
+    return status;
   }
 
   /** Like {@link #status}, but waits for the file if libvirt has only just made the process. */
@@ -225,13 +231,15 @@ final class GuestHolder {
   }
 
   /**
-   * Whether libvirt may have ended the process for a revert. Call this after the process has ended.
+   * The job in which libvirt has ended the process, if that may be a revert. Call this after the
+   * process has ended.
    */
-  boolean hasSuccessor() {
+  Optional<DomainStatus.Job> revert() {
     return status()
+        .or(() -> lastJobStatus)
         .filter(status -> status.is(Operation.START) || status.is(Operation.SNAPSHOT))
         .filter(status -> !mayBeOwnStart(status))
-        .isPresent();
+        .map(DomainStatus::job);
   }
 
   /**
@@ -269,7 +277,10 @@ final class GuestHolder {
   }
 
   private String currentMemo() {
-    return GuestMemo.encode(announcements.persistent()) + pause.memo() + memory.memo();
+    return GuestMemo.encode(announcements.persistent())
+        + pause.memo()
+        + memory.memo()
+        + restore.memo();
   }
 
   private void saveMemo() {
@@ -317,15 +328,29 @@ final class GuestHolder {
         leases.take(
             needs.wanted().values(), waiting(this::requireNotMigrating).inheriting(inherited));
         hasWritten = true;
-      } else if (!local.isLocalGuest()) {
-        Optional<SavedMemory> saved =
-            services.files().get("the memory of " + guest, () -> SavedMemory.ofStart(guest));
-        mayBeRestored = saved.isEmpty();
-        leases.take(
-            needs.wanted().values(), waiting((it, lease) -> requireFitToStart(it, lease, saved)));
-        notYetGranted.addAll(needs.wanted().keySet());
+      } else {
+        bootOrRestore(needs);
       }
     }
+  }
+
+  private void bootOrRestore(GuestNeeds needs) throws LeaseFailure {
+    try {
+      restore.beforeLeases(needs, plans(needs));
+      saveMemo();
+      if (!local.isLocalGuest()) {
+        leases.take(needs.wanted().values(), waiting(this::requireFitToStart));
+        restore.afterLeases(plans(needs));
+        notYetGranted.addAll(needs.wanted().keySet());
+      }
+    } catch (LeaseFailure e) {
+      restore.refused();
+      throw e;
+    }
+  }
+
+  private RestoreCheck.Plans plans(GuestNeeds needs) {
+    return () -> leases.plan(needs.wanted().values(), waiting(Check.NONE));
   }
 
   private Terms waiting(Check check) {
@@ -344,17 +369,13 @@ final class GuestHolder {
     }
   }
 
-  private void requireFitToStart(Wanted wanted, Need lease, Optional<SavedMemory> saved)
-      throws LeaseFailure {
+  private void requireFitToStart(Wanted wanted, Need lease) throws LeaseFailure {
     Optional<LastWriter> last = history.read(lease);
     if (last.isPresent()) {
       migration.requireNotMigrating(wanted, lease, last.get(), waiting());
     }
     if (wanted instanceof Wanted.Disk(String path, boolean shared) && !shared) {
       history.requireCurrentDefinition(path, lease, last);
-      if (saved.isPresent()) {
-        history.requireUnchangedSince(saved.get(), lease, last);
-      }
     }
   }
 
@@ -559,10 +580,8 @@ final class GuestHolder {
       leases.take(List.of(asked), waiting(Check.NONE).withShareEnough(true));
       return;
     }
-    if (mayBeRestored && status.isRestored()) {
-      history.requireFreshManagedSave(needs, leases);
-      mayBeRestored = false;
-    }
+    restore.beforeCpus(needs, status, plans(needs));
+    saveMemo();
     List<Wanted> wanted =
         needs.listed().values().stream().filter(it -> !it.shared() || it.equals(asked)).toList();
     StoreWaits.Change take =
@@ -641,6 +660,9 @@ final class GuestHolder {
       local.follow(needs);
       if (needs.listed().containsKey(key)) {
         handover.cpusStopped(needs.status().orElseThrow(), statusWritten());
+      }
+      if (needs.is(Operation.SAVE)) {
+        boolean _ = recordWriter(needs); // A small guest may end before the next comparison.
       }
       if (!needs.wanted().containsKey(key) && !needs.isComplete()) {
         held.release(held.leasesFor(key).stream().map(ResourceLocation::id).toList());
@@ -732,7 +754,7 @@ final class GuestHolder {
       lostFiles.put(lease, Refusals.of(loss.message(), loss.fault().get()));
     } else {
       lostFiles.remove(lease);
-      history.recordAgain(loss.lease().diskPath().orElseThrow());
+      history.recordAgain(lease);
     }
     return true;
   }
@@ -813,6 +835,10 @@ final class GuestHolder {
 
   private Outcome reconcile(GuestNeeds needs) throws LeaseFailure {
     hasWritten |= needs.runs() || (wasAllowedToRun && !needs.is(Operation.MIGRATION_IN));
+    if (needs.runs()) {
+      restore.cpusRun();
+      saveMemo();
+    }
     firstDisks = firstDisks.or(() -> Optional.of(new HashSet<>(needs.wanted().keySet())));
     firstDisks.orElseThrow().retainAll(needs.wanted().keySet());
     Role role = role(needs);
@@ -969,7 +995,7 @@ final class GuestHolder {
           plan.forEach(need -> former.add(need.id()));
           if (!needs.wanted().containsKey(wanted.key())
               && held.mode(plan.getFirst().id()).isPresent()) {
-            history.leave(wanted, plan.getFirst(), needs);
+            plan.forEach(lease -> history.leave(wanted, lease, needs));
             services.log().info(guest + " gave up " + wanted.described());
           }
         });

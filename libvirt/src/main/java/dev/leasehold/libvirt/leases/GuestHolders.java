@@ -11,8 +11,11 @@ import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.resource.GrantedLease;
 import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.libvirt.domain.DomainStatus;
+import dev.leasehold.libvirt.domain.DomainStatus.Operation;
 import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -27,21 +30,17 @@ import java.util.function.Consumer;
  * Thread-safe.
  */
 final class GuestHolders {
-  /**
-   * For how long the leases of a process that a revert has ended are kept for the next process.
-   * Nothing tells whether one will come, and until then no other host can start the guest.
-   */
-  static final Duration SUCCESSOR = Duration.ofSeconds(5);
+  /** How long a new process waits for the engine to see the end of the guest's previous one. */
+  private static final Duration PREDECESSOR = Duration.ofSeconds(5);
 
   private final GuestServices services;
   private final LeaseManager manager;
   private final DiskLeases.World world;
   private final Consumer<GuestHolder> follow;
   private final Map<Integer, GuestHolder> byPid = new HashMap<>();
-  private final Map<UUID, Inheritance> inheritances = new ConcurrentHashMap<>();
 
-  /** The leases that one process has left for its successor. */
-  record Inheritance(int pid, List<GrantedLease> leases) {}
+  /** For each guest, the last job that may have ended its process for a revert. */
+  private final Map<UUID, DomainStatus.Job> reverts = new ConcurrentHashMap<>();
 
   /**
    * @param follow is told of each new holder
@@ -108,7 +107,7 @@ final class GuestHolders {
   private GuestHolder add(Guest guest, HolderId id, Processes.Handle process, String memo) {
     GuestHolder holder = new GuestHolder(services, guest, id, process, memo);
     byPid.put(guest.pid(), holder);
-    manager.leases().keepForSuccessor(id, leases -> keepForSuccessor(holder, leases));
+    manager.leases().retainAfterExit(id, () -> mayBeReverted(holder));
     process.onExit(() -> ended(holder));
     follow.accept(holder);
     return holder;
@@ -131,43 +130,58 @@ final class GuestHolders {
 
   // ---- from one process of a guest to the next, in a revert ----
 
-  private boolean keepForSuccessor(GuestHolder ended, List<GrantedLease> leases) {
-    if (leases.isEmpty() || !ended.hasSuccessor()) {
-      return false;
-    }
-    UUID guest = ended.guest().uuid();
-    Inheritance kept = new Inheritance(ended.guest().pid(), leases);
-    inheritances.put(guest, kept);
-    world.tasks().start("leases for the successor of " + ended.guest(), () -> expire(guest, kept));
-    return true;
-  }
-
-  private void expire(UUID guest, Inheritance kept) {
-    world.tasks().sleep(SUCCESSOR);
-    if (inheritances.remove(guest, kept)) {
-      releaseUnclaimed(kept.leases());
-    }
+  /** If the answer is yes, the {@link RevertWatch} releases the leases that no process claims. */
+  private boolean mayBeReverted(GuestHolder ended) {
+    Optional<DomainStatus.Job> job = ended.revert();
+    job.ifPresent(it -> reverts.put(ended.guest().uuid(), it));
+    return job.isPresent();
   }
 
   /**
-   * The leases that are kept for the next process of a guest; none if there are none. The caller
-   * must pass them to {@link #releaseUnclaimed} when it has adopted those that it needs.
+   * The leases that the previous process of a guest has retained, if the new process belongs to a
+   * revert. For any other start they are released, so that it passes all checks of a start. The
+   * caller must pass the result to {@link #releaseUnclaimed} when it has adopted what it needs.
    */
   List<GrantedLease> claimInheritance(Guest guest) {
     // On a busy host the engine may not have seen the end of the predecessor yet.
-    long end = world.clock().bootNanos() + SUCCESSOR.toNanos();
-    while (hasEndedProcess(guest) && world.clock().bootNanos() < end) {
+    long end = world.clock().bootNanos() + PREDECESSOR.toNanos();
+    while (hasUnseenEnd(guest) && world.clock().bootNanos() < end) {
       world.tasks().sleep(Duration.ofMillis(5));
     }
-    return Optional.ofNullable(inheritances.remove(guest.uuid()))
-        .map(Inheritance::leases)
-        .orElse(List.of());
+    Optional<DomainStatus.Job> revert = Optional.ofNullable(reverts.remove(guest.uuid()));
+    List<GrantedLease> inherited = new ArrayList<>();
+    for (HolderId predecessor : retainedOf(guest)) {
+      Optional<DomainStatus> status = find(guest).flatMap(GuestHolder::status);
+      if (status.filter(it -> isRevert(it, revert)).isPresent()) {
+        inherited.addAll(manager.leases().passOn(predecessor));
+      } else {
+        manager.leases().unregister(predecessor);
+      }
+    }
+    return inherited;
   }
 
-  private boolean hasEndedProcess(Guest guest) {
+  /** libvirt 9 calls a revert a start, so only the job of the previous process identifies it. */
+  private static boolean isRevert(DomainStatus status, Optional<DomainStatus.Job> previous) {
+    return status.is(Operation.SNAPSHOT) || previous.filter(status.job()::isSame).isPresent();
+  }
+
+  private List<HolderId> retainedOf(Guest guest) {
+    return manager.leases().retained().stream()
+        .filter(holder -> isOf(guest, holder))
+        .map(HolderSnapshot::id)
+        .toList();
+  }
+
+  private boolean hasUnseenEnd(Guest guest) {
+    List<HolderId> seen = retainedOf(guest);
     return manager.leases().snapshot().holders().stream()
-        .filter(holder -> holder.label().guestUuid().equals(Optional.of(guest.uuid())))
+        .filter(holder -> isOf(guest, holder) && !seen.contains(holder.id()))
         .anyMatch(holder -> !world.processes().isAlive(holder.process()));
+  }
+
+  private static boolean isOf(Guest guest, HolderSnapshot holder) {
+    return holder.label().guestUuid().equals(Optional.of(guest.uuid()));
   }
 
   /** Releases the inherited leases that no process has adopted. */

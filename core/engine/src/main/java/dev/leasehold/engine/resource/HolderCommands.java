@@ -35,8 +35,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
@@ -45,6 +47,9 @@ import java.util.function.Predicate;
  * they end. Thread-safe.
  */
 public final class HolderCommands implements Leases {
+  /** How often a retained holder is checked for lost leases. */
+  private static final Duration RETAINED_POLL = Duration.ofMillis(200);
+
   private final EngineContext context;
   private final Stopper stopper;
   private final HolderNotes notes;
@@ -56,7 +61,12 @@ public final class HolderCommands implements Leases {
   private final ResumeCommand resumeCommand;
   private final RestoreCommand restoreCommand;
   private final UnsettledLeases lateWrites;
-  private final Map<HolderId, Predicate<List<GrantedLease>>> successors = new ConcurrentHashMap<>();
+  private final Map<HolderId, BooleanSupplier> retainIf = new ConcurrentHashMap<>();
+
+  /** Whoever removes a holder from this set must give up its leases. */
+  private final Set<HolderId> retained = ConcurrentHashMap.newKeySet();
+
+  private volatile Predicate<HolderSnapshot> isRetainedOnResume = _ -> false;
   private volatile CreationGuard creationGuard = _ -> Optional.empty();
 
   /**
@@ -129,7 +139,11 @@ public final class HolderCommands implements Leases {
 
   @Override
   public void unregister(HolderId holder) {
+    retainIf.remove(holder);
     ended(holder);
+    if (retained.remove(holder)) {
+      giveUpLeasesOf(holder, false);
+    }
     context.journal().writeIfPossible();
   }
 
@@ -138,22 +152,40 @@ public final class HolderCommands implements Leases {
     boolean now = context.holders().markEnded(holder);
     context.waits().holderEnded(holder);
     if (now) {
-      giveUpLeasesOf(holder);
+      retainOrGiveUp(holder);
     }
   }
 
-  private void giveUpLeasesOf(HolderId holder) {
+  private void retainOrGiveUp(HolderId holder) {
+    BooleanSupplier isRetained = retainIf.remove(holder);
+    // The question reads files of libvirt. After a loss nothing may wait for those, because the
+    // watchdog stays armed until the holder has given up its leases.
+    if (isRetained != null && hasOnlyValidLeases(holder) && isRetained.getAsBoolean()) {
+      retained.add(holder);
+      context.tasks().startVital("retained " + holder, () -> giveUpAtLoss(holder));
+    } else {
+      giveUpLeasesOf(holder, false);
+    }
+  }
+
+  private boolean hasOnlyValidLeases(HolderId holder) {
+    List<Token> tokens = context.table().tokensOf(holder);
+    return !tokens.isEmpty() && tokens.stream().noneMatch(it -> it.resource.member().dead());
+  }
+
+  private void giveUpAtLoss(HolderId holder) {
+    while (retained.contains(holder) && hasOnlyValidLeases(holder)) {
+      context.tasks().sleep(RETAINED_POLL);
+    }
+    if (retained.remove(holder)) {
+      giveUpLeasesOf(holder, false);
+    }
+  }
+
+  private void giveUpLeasesOf(HolderId holder, boolean forSuccessor) {
     Optional<PendingWrites> pendingWrites = context.holders().pendingWritesOf(holder);
-    Predicate<List<GrantedLease>> hasSuccessor = successors.remove(holder);
-    // The question for a successor reads files of libvirt. After a loss nothing may wait for those,
-    // because the watchdog stays armed until the holder has given up its leases.
-    boolean keep =
-        hasSuccessor != null
-            && context.table().tokensOf(holder).stream()
-                .noneMatch(it -> it.resource.member().dead())
-            && hasSuccessor.test(context.table().leasesOf(holder));
     for (Token token : context.table().tokensOf(holder)) {
-      if (keep) {
+      if (forSuccessor) {
         token.resource.keepForSuccessor(token);
       }
       // In a dead lockspace even a persistent lease is lost.
@@ -176,6 +208,9 @@ public final class HolderCommands implements Leases {
       Resumption before,
       Consumer<Resumption.Joined> join,
       BiConsumer<Resumption.Joined, Runnable> with) {
+    before.resources().holders().stream()
+        .filter(isRetainedOnResume)
+        .forEach(holder -> retainIf.put(holder.id(), () -> true));
     resumeCommand.run(before, join, with, this::ended, this::endCommand);
     context.journal().writeIfPossible();
   }
@@ -216,11 +251,31 @@ public final class HolderCommands implements Leases {
   }
 
   @Override
-  public void keepForSuccessor(HolderId holder, Predicate<List<GrantedLease>> hasSuccessor) {
-    successors.put(holder, hasSuccessor);
-    if (context.holders().get(holder).isEmpty()) {
-      successors.remove(holder);
+  public void retainAfterExit(HolderId holder, BooleanSupplier isRetained) {
+    retainIf.put(holder, isRetained);
+    if (context.holders().get(holder).isEmpty() || retained.contains(holder)) {
+      retainIf.remove(holder);
     }
+  }
+
+  @Override
+  public void retainResumed(Predicate<HolderSnapshot> isRetained) {
+    isRetainedOnResume = isRetained;
+  }
+
+  @Override
+  public List<HolderSnapshot> retained() {
+    return retained.stream().sorted().flatMap(id -> context.holders().get(id).stream()).toList();
+  }
+
+  @Override
+  public List<GrantedLease> passOn(HolderId holder) {
+    if (!retained.remove(holder)) {
+      return List.of();
+    }
+    List<GrantedLease> leases = context.table().leasesOf(holder);
+    giveUpLeasesOf(holder, true);
+    return leases;
   }
 
   @Override
@@ -247,7 +302,7 @@ public final class HolderCommands implements Leases {
   /** Ends a holder's command, and gives up its leases if the holder has ended meanwhile. */
   private void endCommand(HolderId holder) {
     if (context.holders().end(holder)) {
-      giveUpLeasesOf(holder);
+      retainOrGiveUp(holder);
     }
   }
 

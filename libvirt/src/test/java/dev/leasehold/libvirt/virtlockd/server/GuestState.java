@@ -7,6 +7,7 @@ enum GuestState {
   RESTORED("paused", "migration", "async='start' asyncStarted='1'"),
   RUNNING("running", "booted", ""),
   SUSPENDED("paused", "user", ""),
+  SAVING("running", "booted", "async='save' asyncStarted='5'"),
   SNAPSHOT_OF_PAUSED("paused", "snapshot", "async='snapshot' asyncStarted='2'"),
   REVERT_ENDS_QEMU("running", "booted", "async='snapshot' asyncStarted='3'"),
   REVERT_STARTS_QEMU("paused", "starting up", "async='snapshot' asyncStarted='3'"),

@@ -11,6 +11,7 @@ import static dev.leasehold.libvirt.virtlockd.server.GuestState.RESTORED;
 import static dev.leasehold.libvirt.virtlockd.server.GuestState.REVERT_ENDS_QEMU;
 import static dev.leasehold.libvirt.virtlockd.server.GuestState.REVERT_STARTS_QEMU;
 import static dev.leasehold.libvirt.virtlockd.server.GuestState.RUNNING;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.SAVING;
 import static dev.leasehold.libvirt.virtlockd.server.GuestState.SENDING;
 import static dev.leasehold.libvirt.virtlockd.server.GuestState.SENDING_FAILED;
 import static dev.leasehold.libvirt.virtlockd.server.GuestState.SENDING_SUSPENDED;
@@ -21,10 +22,15 @@ import static dev.leasehold.libvirt.virtlockd.server.GuestState.SWITCHING_OVER;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.leasehold.cluster.cleanup.Cleaner;
+import dev.leasehold.cluster.cleanup.CleanupOptions;
+import dev.leasehold.cluster.cleanup.Item;
+import dev.leasehold.cluster.cleanup.KnownDisks;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.engine.LeaseSession;
 import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.LeaseSnapshot;
@@ -33,6 +39,7 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.libvirt.leases.ResumeOverride;
+import dev.leasehold.libvirt.leases.RevertWatch;
 import dev.leasehold.libvirt.leases.Wanted;
 import dev.leasehold.libvirt.virtlockd.rpc.LockCall;
 import dev.leasehold.libvirt.virtlockd.rpc.RpcError;
@@ -45,12 +52,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
+import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -91,6 +102,14 @@ class LeasesOfProcessesTest {
   /** The processes that the first host has asked libvirt to end, which libvirt has refused. */
   private final List<Guest> toEnd = new CopyOnWriteArrayList<>();
 
+  /** The guests about which the first host's libvirt answers no question. */
+  private final Set<UUID> busy = ConcurrentHashMap.newKeySet();
+
+  /** The guests about which that libvirt has been asked, once for each question. */
+  private final List<UUID> asked = new CopyOnWriteArrayList<>();
+
+  private RevertWatch reverts;
+
   @BeforeAll
   void threeHosts() throws IOException {
     Path leases = Files.createDirectory(directory.resolve("leases"));
@@ -102,6 +121,12 @@ class LeasesOfProcessesTest {
     });
     override = new ResumeOverride(directory.resolve("state"), one.world.processes());
     one.leases.overrideBy(override);
+    reverts =
+        new RevertWatch(
+            one.manager,
+            one.world,
+            guest -> asked.add(guest) && busy.contains(guest),
+            (_, _) -> {});
     two = host(2, leases);
     three = host(3, leases);
   }
@@ -231,8 +256,12 @@ class LeasesOfProcessesTest {
           "false",
           () ->
               String.valueOf(
-                  host.manager.state().resources().holders().stream()
-                      .anyMatch(holder -> holder.process().pid() == process.pid())));
+                  isAmong(host.manager.state().resources().holders())
+                      && !isAmong(host.manager.leases().retained())));
+    }
+
+    private boolean isAmong(List<HolderSnapshot> holders) {
+      return holders.stream().anyMatch(holder -> holder.process().pid() == process.pid());
     }
   }
 
@@ -273,10 +302,14 @@ class LeasesOfProcessesTest {
     try (host) {
       host.start();
       for (GuestState paused : List.of(SUSPENDED, LEFT_PAUSED)) {
-        String first = "/images/first-" + paused;
-        String second = "/images/second-" + paused;
-        Qemu guest = Qemu.on(host, paused.name()).is(STARTING, first, second);
-        assertThat(guest.exec()).isEqualTo(GRANTED);
+        String first = Files.createFile(own.resolve("first-" + paused)).toString();
+        String second = Files.createFile(own.resolve("second-" + paused)).toString();
+        String name = paused.name();
+        Qemu guest =
+            paused == SUSPENDED
+                ? Qemu.on(host, name)
+                : new Qemu(host, name, host.qemuRestoring(name, memoryOf(name, Instant.now())));
+        assertThat(guest.is(STARTING, first, second).exec()).isEqualTo(GRANTED);
         guest.is(paused, first, second);
         host.recorded.clear();
 
@@ -424,19 +457,146 @@ class LeasesOfProcessesTest {
         .contains("fsck", memory.toString());
   }
 
-  /** With {@code virsh restore --bypass-cache}, only a helper process has the file open. */
   @Test
-  void aRestoreFromAnUnknownFileIsGrantedWithOneWarning() throws Exception {
-    Qemu guest = Qemu.on(one, "uncached").is(STARTING, "/srv/uncached1", "/srv/uncached2");
+  void aRestoreFromAnUnknownFileIsRefusedAlsoIfItWasPaused() throws Exception {
+    String disk = "/srv/uncached";
+    Qemu guest = Qemu.on(one, "uncached").is(STARTING, disk);
     assertThat(guest.exec()).isEqualTo(GRANTED);
-    guest.is(RESTORED, "/srv/uncached1", "/srv/uncached2");
 
-    assertThat(guest.acquire("/srv/uncached1")).isEqualTo(GRANTED);
-    assertThat(guest.acquire("/srv/uncached2")).isEqualTo(GRANTED);
+    assertThat(guest.is(RESTORED, disk).acquire(disk)).contains("without --bypass-cache");
+    assertThat(guest.is(LEFT_PAUSED, disk).acquire(disk)).contains("without --bypass-cache");
+    guest.end();
+  }
 
-    assertThat(one.log)
-        .filteredOn(it -> it.startsWith("WARNING") && it.contains("uncached"))
-        .hasSize(1);
+  /** Writes a file of saved memory with a time, which must not be before now. */
+  private static Path memoryOf(String guest, Instant written) throws IOException {
+    Path file = directory.resolve(guest + ".save");
+    Files.writeString(file, "LibvirtQemudSave" + LibvirtClient.uuid(guest));
+    return Files.setLastModifiedTime(file, FileTime.from(written));
+  }
+
+  /** Returns the answer to a restore, whose process then ends before it has run. */
+  private String restore(String guest, Path memory, String disk) throws Exception {
+    Qemu restored = new Qemu(one, guest, one.qemuRestoring(guest, memory));
+    String answer = restored.is(STARTING, disk).exec();
+    restored.end();
+    return answer;
+  }
+
+  @Test
+  void withoutARecordInTheLeaseTheTimeOfTheImageDecides() throws Exception {
+    Path image = Files.createFile(directory.resolve("unrecorded.raw"));
+    Path memory = memoryOf("unrecorded", Instant.now());
+    Files.setLastModifiedTime(image, FileTime.from(Instant.now().plusSeconds(1)));
+    assertThat(restore("unrecorded", memory, image.toString()))
+        .contains(image + " was modified at", "--force-boot unrecorded", "touch " + memory);
+
+    Files.setLastModifiedTime(image, FileTime.from(Instant.now().minusSeconds(60)));
+    assertThat(restore("unrecorded", memory, image.toString())).isEqualTo(GRANTED);
+  }
+
+  @Test
+  void withoutARecordOrATimeARestoreIsRefused() throws Exception {
+    assertThat(restore("timeless", memoryOf("timeless", Instant.now()), "rbd:vms/timeless"))
+        .contains("may be stale", "--disk rbd:vms/timeless -- touch");
+  }
+
+  /** The clock of a file server may be ahead, and a move of an image changes its time, too. */
+  @Test
+  void aRecordInTheLeaseOutweighsTheTimeOfTheImage() throws Exception {
+    Path image = Files.createFile(directory.resolve("recorded.raw"));
+    Qemu.on(one, "recorded").boot(image.toString()).end();
+    Path memory = memoryOf("recorded", Instant.now());
+    Files.setLastModifiedTime(image, FileTime.from(Instant.now().plusSeconds(60)));
+
+    assertThat(restore("recorded", memory, image.toString())).isEqualTo(GRANTED);
+  }
+
+  @Test
+  void aGuestThatHasUsedTheDiskUnderAnotherPathMakesTheMemoryStale() throws Exception {
+    String link = linkTo("aliased.raw");
+    Qemu.on(one, "aliased").boot(link).end();
+    Path memory = memoryOf("aliased", Instant.now());
+    Qemu.on(one, "alias").boot(targetOf(link)).end();
+
+    assertThat(restore("aliased", memory, link)).contains("was in use by guest alias ");
+  }
+
+  /** Version 0.7.0 took only the lease of the path, and left no mark of the save in it. */
+  @Test
+  void aMissingLeaseOfTheIdentityCountsOnlyAfterAMarkedSave() throws Exception {
+    for (boolean isMarked : List.of(false, true)) {
+      String name = "marked-" + isMarked;
+      String link = linkTo(name + ".raw");
+      Qemu guest = Qemu.on(one, name).boot(link);
+      if (isMarked) {
+        guest.is(SAVING, link).release(link);
+      }
+      guest.end();
+      eventually(
+          "false",
+          () ->
+              String.valueOf(
+                  one.manager.leases().snapshot().leases().stream()
+                      .anyMatch(it -> it.diskPath().equals(Optional.of(link)))));
+      Files.delete(directory.resolve("leases").resolve(LeaseName.ofPath(targetOf(link))));
+      Path memory = memoryOf(name, Instant.now());
+      Files.setLastModifiedTime(Path.of(link), FileTime.from(Instant.now().plusSeconds(60)));
+
+      assertThat(restore(name, memory, link)).contains(isMarked ? "was modified at" : GRANTED);
+    }
+  }
+
+  @Test
+  void aGuestThatHasSharedTheDiskMayHaveWrittenToIt() throws Exception {
+    String disk = "/dev/mapper/lent";
+    Qemu.on(one, "lent").boot(disk).end();
+    Path memory = memoryOf("lent", Instant.now());
+    Qemu sharer = Qemu.on(two, "borrower");
+    eventually(GRANTED, () -> sharer.call(new LockCall.AcquireResource("", disk, LockCall.SHARED)));
+    ResourceLocation where = sharer.lease(disk).orElseThrow().where();
+    eventually(".*borrower.*", () -> two.manager.leases().notes(where).toString());
+    sharer.end();
+
+    assertThat(restore("lent", memory, disk)).contains("may be stale");
+  }
+
+  @Test
+  void aCleanupKeepsTheLeaseOfASavedGuestUntilItHasRunAgain() throws Exception {
+    String disk = "/dev/mapper/kept";
+    Qemu saved = Qemu.on(one, "kept").boot(disk);
+    String lease = saved.lease(disk).orElseThrow().where().id().resource().toString();
+    saved.is(SAVING, disk).release(disk);
+    saved.end();
+    assertThat(cleanUp(lease)).isEqualTo(Item.Outcome.KEPT);
+
+    assertThat(restore("kept", memoryOf("kept", Instant.now()), disk)).isEqualTo(GRANTED);
+    assertThat(cleanUp(lease)).as("after a restore that has not run").isEqualTo(Item.Outcome.KEPT);
+
+    Qemu.on(one, "kept").boot(disk).end();
+    assertThat(cleanUp(lease)).isEqualTo(Item.Outcome.REMOVED);
+  }
+
+  /** Returns what a cleanup would do with a lease, once that lease is released. */
+  private Item.Outcome cleanUp(String lease) throws Exception {
+    Callable<Item.Outcome> dryRun =
+        () -> {
+          Cleaner cleaner =
+              new Cleaner(
+                  one.cluster.store(),
+                  new CleanupOptions(Duration.ZERO, false, true),
+                  KnownDisks.of(List.of()),
+                  Duration.ofMinutes(1),
+                  Clock.systemUTC());
+          int _ = cleaner.survey(Set::of);
+          return cleaner.report().items().stream()
+              .filter(it -> it.name().equals(lease))
+              .findFirst()
+              .orElseThrow()
+              .outcome();
+        };
+    eventually("KEPT|REMOVED", () -> dryRun.call().name());
+    return dryRun.call();
   }
 
   // ---- backing files and snapshots ----
@@ -559,9 +719,71 @@ class LeasesOfProcessesTest {
   }
 
   @Test
-  void leasesThatNoNewProcessAdoptsBecomeFree() throws Exception {
-    Qemu.on(one, "halted").boot("/srv/halted").is(REVERT_ENDS_QEMU, "/srv/halted").end();
+  void theLeasesOfARevertStayWhileLibvirtOrItsQemuImgWorks() throws Exception {
+    Qemu old = Qemu.on(one, "halted").boot("/srv/halted");
+    UUID guest = old.guest().uuid();
+    busy.add(guest);
+    old.is(REVERT_ENDS_QEMU, "/srv/halted").end();
+    Files.delete(one.notes.resolve("halted.xml"));
+    reverts.poll();
+    eventually("true", () -> String.valueOf(Collections.frequency(asked, guest) > 6));
+    assertThat(start(two, "halted", "/srv/halted")).contains(InUse.byGuest("halted"));
+
+    Process qemuImg = qemuImgOn("/srv/halted");
+    try {
+      busy.remove(guest);
+      one.world.tasks().sleep(Duration.ofSeconds(6));
+      assertThat(start(two, "halted", "/srv/halted")).contains(InUse.byGuest("halted"));
+    } finally {
+      qemuImg.destroyForcibly();
+    }
     eventually(GRANTED, () -> start(two, "halted", "/srv/halted"));
+  }
+
+  /** Starts a process that looks like the qemu-img of a revert, and runs until it is killed. */
+  private static Process qemuImgOn(String image) throws IOException {
+    Path program = Files.createTempDirectory(directory, "bin").resolve("qemu-img");
+    Files.copy(Path.of("/bin/sh"), program, StandardCopyOption.COPY_ATTRIBUTES);
+    return new ProcessBuilder(program.toString(), "-c", "read line", "snapshot", image).start();
+  }
+
+  @Test
+  void theQemuImgOfARevertIsKilledIfItsLeaseIsLost(@TempDir Path own) throws Exception {
+    Path leases = Files.createDirectory(own.resolve("leases"));
+    TestHost host = new TestHost(own, "kvm4", TestHost.config(leases, TestHost.Setting.PLAIN));
+    Process qemuImg = qemuImgOn("/srv/lost");
+    try (host) {
+      host.start();
+      RevertWatch watch = new RevertWatch(host.manager, host.world, _ -> false, (_, _) -> {});
+      Qemu.on(host, "lost").boot("/srv/lost").is(REVERT_ENDS_QEMU, "/srv/lost").end();
+      watch.poll();
+      assertThat(qemuImg.isAlive()).isTrue();
+
+      host.cluster.close();
+      host.manager.shutdown(true);
+      watch.poll();
+
+      assertThat(host.manager.leases().retained()).isEmpty();
+      assertThat(qemuImg.waitFor(1, TimeUnit.MINUTES)).isTrue();
+    } finally {
+      qemuImg.destroyForcibly();
+    }
+    host.awaitEnd();
+  }
+
+  @Test
+  void aRestoreRightAfterARevertIsCheckedLikeAnyOther() throws Exception {
+    Path memory = memoryOf("undone", Instant.now());
+    eventually(
+        "true",
+        () ->
+            String.valueOf(
+                Instant.now()
+                    .minusMillis(2)
+                    .isAfter(Files.getLastModifiedTime(memory).toInstant())));
+    Qemu.on(one, "undone").boot("/srv/undone").is(REVERT_ENDS_QEMU, "/srv/undone").end();
+
+    assertThat(restore("undone", memory, "/srv/undone")).contains("that memory state is stale");
   }
 
   // ---- one disk under several paths ----

@@ -80,9 +80,12 @@ class SameDataLabTest {
   @Order(2)
   void aGuestDoesNotResumeWithMemoryOlderThanItsDisk() throws Exception {
     String saved = "disk " + day.guest("saved") + " ";
+    String memory = "/var/lib/libvirt/images/saved.memory";
     day.start("a", "saved");
     lab.virsh("a", "managedsave", "saved").succeeded();
     day.start("a", "saved"); // nobody else has had its disk
+    lab.virsh("a", "save", "saved", memory).succeeded();
+    lab.virsh("a", "restore", "--bypass-cache", memory).succeeded();
     lab.virsh("a", "managedsave", "saved").succeeded();
     day.killDaemon("a");
     day.startDaemon("a");
@@ -91,11 +94,42 @@ class SameDataLabTest {
     lab.destroy("b", "saved");
     assertThat(lab.start("a", "saved").failed().output())
         .contains(saved + "was in use by guest saved ", "that memory state is stale");
-    // With --bypass-cache the daemon sees the saved memory only when the CPUs are to start.
     assertThat(lab.virsh("a", "start", "--bypass-cache", "saved").failed().output())
         .contains(saved, "virsh start --force-boot saved");
+    lab.virsh("a", "managedsave-remove", "saved").succeeded();
+    assertThat(lab.virsh("a", "restore", "--bypass-cache", memory).failed().output())
+        .contains(saved, "touch " + memory);
     lab.virsh("a", "start", "--force-boot", "saved").succeeded();
     day.awaitWrites("a", "saved");
+  }
+
+  @Test
+  @Order(2)
+  void aSlowRevertKeepsItsLeaseThroughARestartOfTheDaemon() {
+    String disk = "/var/lib/libvirt/images/reverted.qcow2";
+    lab.sh("a", "qemu-img create -f qcow2 " + disk + " 1M");
+    lab.define("a", "reverted", disk);
+    lab.define("b", "rival", disk);
+    lab.virsh("a", "snapshot-create-as", "reverted", "cold").succeeded();
+    lab.start("a", "reverted").succeeded();
+    // Each host has its own mounts. This qemu-img waits for a line from a FIFO.
+    lab.sh(
+        "a",
+        """
+        mkfifo /run/go; cp /usr/bin/qemu-img /run/real-img
+        printf '#!/bin/sh\\n: >/run/waits; read go </run/go; exec /run/real-img "$@"' >/run/slow-img
+        chmod +x /run/slow-img; mount --bind /run/slow-img /usr/bin/qemu-img
+        virsh snapshot-revert reverted cold --force >/dev/null 2>&1 &
+        """);
+    try {
+      lab.await("a", "qemu-img", () -> lab.on("a", "test", "-e", "/run/waits").code() == 0);
+      day.killDaemon("a");
+      day.startDaemon("a");
+      HostKind.OURS.assertBusy(lab.start("b", "rival"), disk);
+    } finally {
+      lab.sh("a", "umount -l /usr/bin/qemu-img; timeout 60 sh -c 'echo >/run/go'");
+    }
+    lab.startSoon("b", "rival");
   }
 
   @Test
