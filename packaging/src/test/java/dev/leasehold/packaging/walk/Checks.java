@@ -117,12 +117,14 @@ final class Checks {
         host.inspect("compgen -G '%s/*'".formatted(guest.directory)).out().lines().toList());
     for (String image : images) {
       Hold need = needed.getOrDefault(image, Hold.NONE);
-      Hold hold = leases.hold(host, image);
       // The guest no longer writes to the base of an aborted commit, so either mode protects that.
       boolean eitherMode = guest.abortedCommitBases.contains(image) && need != Hold.NONE;
-      if (eitherMode ? hold == Hold.NONE : hold != need) {
-        return Optional.of(
-            "the lease of %s on %s is %s and must be %s".formatted(image, host, hold, need));
+      for (String path : List.of(image, image.replace(Cluster.IMAGES, Cluster.REAL_IMAGES))) {
+        Hold hold = leases.hold(host, path);
+        if (eitherMode ? hold == Hold.NONE : hold != need) {
+          return Optional.of(
+              "the lease of %s on %s is %s and must be %s".formatted(path, host, hold, need));
+        }
       }
     }
     return Optional.empty();
@@ -136,8 +138,9 @@ final class Checks {
                 for p in /proc/[0-9]*; do read -r c <$p/comm && [[ $c = qemu-system* ]] &&
                   find $p/fd -lname '%s/*' -printf '%%M %%l\\n'; done 2>/dev/null; true\
                 """
-                    .formatted(guest.directory))
-            .out();
+                    .formatted(guest.directory.replace(Cluster.IMAGES, Cluster.REAL_IMAGES)))
+            .out()
+            .replace(Cluster.REAL_IMAGES, Cluster.IMAGES);
     Map<String, Hold> needed = new HashMap<>();
     for (String line : open.lines().toList()) {
       String[] modeAndPath = line.split(" ", 3);

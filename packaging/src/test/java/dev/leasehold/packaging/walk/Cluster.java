@@ -24,6 +24,13 @@ final class Cluster implements AutoCloseable {
   /** The shared storage, as the hosts see it. */
   static final String SHARE = "/mnt/share";
 
+  /** Guests reach their images through this link, so that each image has two leases. */
+  static final String IMAGES = SHARE + "/linked";
+
+  /** Where {@link #IMAGES} leads. */
+  static final String REAL_IMAGES = SHARE + "/images";
+
+
   /** A directory that each host has for itself. */
   static final String LOCAL = "/srv/local";
 
@@ -85,6 +92,7 @@ final class Cluster implements AutoCloseable {
     for (String directory : List.of("images", "leases", "packages", "sockets", "xml")) {
       Files.createDirectories(share().resolve(directory));
     }
+    Files.createSymbolicLink(share().resolve("linked"), Path.of("images"));
     // QEMU listens there for migrations.
     Files.setAttribute(share().resolve("sockets"), "unix:mode", 0777);
     Path helpers = share().resolve("walk");

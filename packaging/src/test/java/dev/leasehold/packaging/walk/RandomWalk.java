@@ -84,7 +84,7 @@ public final class RandomWalk {
     // The first numbers of Random are alike for neighbouring seeds.
     Random random = new Random(new SplittableRandom(seed).nextLong());
     Host host = cluster.hosts().get(random.nextInt(settings.hosts()));
-    Guest guest = new Guest(cluster, random, "g" + seed, Cluster.SHARE + "/images", host);
+    Guest guest = new Guest(cluster, random, "g" + seed, Cluster.IMAGES, host);
     // libvirt takes no internal snapshots of a guest with such variables, so some guests have none.
     if (settings.ha() && seed % 3 != 0) {
       guest.variables = Optional.of(new Variables(guest));
