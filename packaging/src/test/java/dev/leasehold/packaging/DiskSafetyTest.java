@@ -9,8 +9,6 @@ import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
 import dev.leasehold.testkit.TestScripts;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -89,22 +87,17 @@ class DiskSafetyTest {
 
   @Test
   @Order(Integer.MAX_VALUE) // This test switches kvm1 off.
-  void aStartThatWaitsForAnUnresponsiveHostKeepsTheLastWrites() throws Exception {
+  void aHostWithoutAWatchdogKeepsItsDisksAndItsLastWritesUntilItIsFenced() throws Exception {
     PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "waiting", PLAIN);
     kvm1.ok("systemctl freeze leasehold"); // The heartbeats end, and the guest runs on.
-    Path output = hosts.directory().resolve("waiting-start");
-    // The start is refused, and does not wait, until kvm2 has missed some heartbeats.
-    Process start =
-        kvm2.begin(
-            "for try in $(seq 300); do virsh start waiting && exit; sleep 1; done; false", output);
-    kvm2.until("journalctl -u leasehold | grep 'waits for disk'");
-
+    kvm2.until("virsh start waiting 2>&1 | grep 'has no watchdog.*leasehold fenced kvm1'");
     // On a very busy machine the lease may have expired by now, and the guest been killed.
     guest.tryToWriteOnePattern(kvm1);
     guest.tryToWriteOnePattern(kvm1);
     kvm1.close();
 
-    assertThat(start.waitFor()).as(Files.readString(output)).isZero();
+    kvm2.until("leasehold fenced --yes kvm1");
+    kvm2.ok("virsh start waiting");
     guest.write(kvm2);
     guest.destroyAndCheckImage(kvm2);
   }

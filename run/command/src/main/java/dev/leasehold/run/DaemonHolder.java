@@ -151,10 +151,8 @@ final class DaemonHolder {
     String message;
     if (culprit.isPresent()) {
       message =
-          culprit.get().sentence(request.described(), clock.wallTime(), ZoneId.systemDefault());
-      if (code == ErrorCode.ACQUIRE_OWNED_RETRY) {
-        message += "; that host is unresponsive, but is not yet known to be dead";
-      }
+          culprit.get().sentence(request.described(), clock.wallTime(), ZoneId.systemDefault())
+              + culprit.get().outlook(code);
     } else {
       String reason = why.code().map(ErrorCode::sentence).orElse("unknown reason");
       String path = options.leasePath(refused.disk());
