@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.verdict;
 
+import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.fault.Problem;
@@ -367,8 +368,8 @@ public record SeenHost(
   }
 
   /**
-   * Says what to do about the disks of a dead host. Its leases expire with time, but only its
-   * watchdog stops its guests.
+   * Says what to do about the disks of a dead host. Its leases expire only if it has a watchdog,
+   * which its delta lease does not say.
    *
    * @param start the advice on how to start the guests; may be empty
    * @param hosts all hosts of the lockspace
@@ -380,7 +381,9 @@ public record SeenHost(
     String off =
         "make sure that host "
             + Printable.line(name())
-            + " is off (without a watchdog its guests may still run)"
+            + " is off (if it has no watchdog, its disks stay taken until \"leasehold fenced "
+            + Printable.line(ShellWord.ofHost(name(), hostId))
+            + "\")"
             + (start.isEmpty() ? "" : ", then " + start);
     return successor(hosts).isEmpty()
         ? off

@@ -206,11 +206,11 @@ class StatusOutputsTest {
       assertThat(all.assertAllShow(dead, 2, true))
           .startsWith("GUESTS DOWN: " + dead)
           .endsWith(
-              "; make sure that host kvm1 is off (without a watchdog its guests may still run),"
-                  + " then start it on another host");
+              "; make sure that host kvm1 is off (if it has no watchdog, its disks stay taken until"
+                  + " \"leasehold fenced kvm1\"), then start it on another host");
       assertThat(all.ask("why web1", "down").expect(1).out())
           .containsPattern("the host is down; its disks are free since " + CLOCK)
-          .endsWith(" may still run), then start it on a host where it is defined\n");
+          .endsWith(" fenced kvm1\"), then start it on a host where it is defined\n");
       assertThat(all.served("metrics")).contains("leasehold_host_missing{host=\"kvm1\",");
 
       Sandbox rebooted = box.otherMachine("three");
