@@ -22,6 +22,10 @@
       <artifactId>leasehold-cluster</artifactId>
     </dependency>
     <dependency>
+      <groupId>tools.jackson.core</groupId>
+      <artifactId>jackson-core</artifactId>
+    </dependency>
+    <dependency>
       <groupId>dev.leasehold</groupId>
       <artifactId>leasehold-testkit</artifactId>
       <scope>test</scope>

@@ -71,6 +71,27 @@ class DiskSafetyTest {
     guest.destroyAndCheckImage(kvm1);
   }
 
+  @Test
+  void aDiskInTheArgumentsOfQemuHasOneWriter() throws Exception {
+    PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "original", LAZY_REFCOUNTS);
+    kvm2.ok(
+        """
+        virsh define /dev/stdin <<END
+        <domain type='qemu'><name>nvme</name><memory unit='MiB'>32</memory><os><type>hvm</type></os>
+        <commandline xmlns='http://libvirt.org/schemas/domain/qemu/1.0'>
+        <arg value='-drive'/><arg value='if=none,id=n,format=qcow2,file=%s'/>
+        <arg value='-device'/><arg value='nvme,drive=n,serial=1,addr=0x10'/></commandline></domain>
+        END\
+        """
+            .formatted(guest.image()));
+
+    assertThat(kvm2.type("virsh start nvme").out()).contains(InUse.byGuest("original"), "kvm1");
+
+    kvm2.ok("virsh undefine nvme");
+    guest.write(kvm1);
+    guest.destroyAndCheckImage(kvm1);
+  }
+
   /** These are the steps of {@code virtnbdbackup -S} for a guest that is shut off on its host. */
   @Test
   void aPausedStartForABackupIsRefused() throws Exception {

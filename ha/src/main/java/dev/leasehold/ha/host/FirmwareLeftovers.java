@@ -87,9 +87,9 @@ final class FirmwareLeftovers implements FirmwareNotes {
 
   /**
    * Reads which files were in use when the last daemon ended. The first daemon that keeps notes on
-   * this host takes all files in libvirt's two directories for leftovers. Does not wait for those.
+   * this host takes all files in libvirt's directories for leftovers. Does not wait for those.
    */
-  void open(Path variables, Path tpmStates) {
+  void open(List<Path> variables, Path tpmStates) {
     try {
       for (String name : records.names(USE_PREFIX)) {
         try {
@@ -109,10 +109,12 @@ final class FirmwareLeftovers implements FirmwareNotes {
     }
   }
 
-  private void noteAll(Path variables, Path tpmStates) {
+  private void noteAll(List<Path> variables, Path tpmStates) {
     try {
       List<FirmwareFile> files = new ArrayList<>();
-      filesIn(variables).forEach(it -> files.add(fileAt(FirmwareKind.UEFI_VARIABLES, it)));
+      for (Path directory : variables) {
+        filesIn(directory).forEach(it -> files.add(fileAt(FirmwareKind.UEFI_VARIABLES, it)));
+      }
       for (Path guest : filesIn(tpmStates)) {
         Stream.of(Domain.TPM_1_STATE, Domain.TPM_2_STATE)
             .forEach(it -> files.add(fileAt(FirmwareKind.TPM_STATE, guest.resolve(it))));

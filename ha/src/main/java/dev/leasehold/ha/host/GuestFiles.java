@@ -66,8 +66,9 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
 
   private static final DiskFacts FACTS = new DiskFacts();
 
-  /** The directory in which libvirt keeps UEFI variables. */
-  static final Path VARIABLES = Path.of("/var/lib/libvirt/qemu/nvram");
+  /** The directories in which libvirt keeps the files of {@code <nvram>} and {@code <varstore>}. */
+  static final List<Path> VARIABLES =
+      List.of(Path.of("/var/lib/libvirt/qemu/nvram"), Path.of("/var/lib/libvirt/qemu/varstore"));
 
   /** Describes the process of a status file, and asks the kernel for its start time. */
   public GuestFiles(String name, DomainStatus status) {
@@ -268,7 +269,9 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
 
   /** The file with the UEFI variables of a definition, if it is in libvirt's own directory. */
   public static Optional<Path> variables(Domain domain) {
-    return domain.nvram().filter(path -> VARIABLES.equals(path.getParent()));
+    return domain
+        .nvram()
+        .filter(path -> VARIABLES.stream().anyMatch(it -> it.equals(path.getParent())));
   }
 
   /** The file with the UEFI variables, if it is local but outside libvirt's directory. */

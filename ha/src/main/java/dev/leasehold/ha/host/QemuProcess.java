@@ -134,13 +134,14 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
   }
 
   /**
-   * Leaves out the files of a backup, which are no disks of the guest, and the external data files
-   * of qcow2 images, for which the leases of those images stand.
+   * Leaves out the files of a backup and of the firmware, which are no disks of the guest, and the
+   * external data files of qcow2 images, for which the leases of those images stand.
    */
   @Override
   public List<RecordedLease> neededForRestart(List<RecordedLease> held) {
     return held.stream()
         .filter(it -> !status().backupFiles().contains(it.disk()) && !files.isDataFile(it.disk()))
+        .filter(it -> !status().sharedFirmware().contains(it.disk()))
         .toList();
   }
 

@@ -21,6 +21,8 @@ public enum Veto {
   DISKS_CHANGING,
   /** The guest has something that only its own host has. */
   BOUND,
+  /** The guest writes to storage that has no lease, so nothing proves that it is free. */
+  UNPROTECTED,
   /** Nothing proves that the guest has ended on its old host. */
   NOT_FENCED,
   /** The guest has been restarted {@link GuestRecord#MAX_RESTARTS} times within the last hour. */
@@ -52,6 +54,9 @@ public enum Veto {
     if (!loss.isSameHost() && !record.guest().hostBinding().isEmpty()) {
       return Optional.of(BOUND);
     }
+    if (!loss.isSameHost() && !isAskedFor && !record.isProtected()) {
+      return Optional.of(UNPROTECTED);
+    }
     if (!record.run().watchdog() && !loss.isHostOff()) {
       return Optional.of(NOT_FENCED);
     }
@@ -72,6 +77,11 @@ public enum Veto {
           new FailoverObstacle(
               "it has " + record.guest().hostBinding(),
               "move that to the shared storage if you can, or remove it from the guest; to accept that the guest does not fail over: leasehold ha %s off"
+                  .formatted(ShellWord.of(record.guest().name())));
+      case UNPROTECTED ->
+          new FailoverObstacle(
+              "no lease protects the disk behind " + record.guest().unleasedDisks().getFirst(),
+              "define that storage as a <disk> with a path, or give the guest a <lease> element; to accept that the guest does not fail over: leasehold ha %s off"
                   .formatted(ShellWord.of(record.guest().name())));
       case NOT_FENCED ->
           new FailoverObstacle(

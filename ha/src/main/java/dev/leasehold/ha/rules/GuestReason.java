@@ -110,6 +110,7 @@ public enum GuestReason {
           + " had not recorded it. To leave it down, run: leasehold ha %s off. Otherwise power off"
           + " each dead host that has no watchdog; %s"),
   BOUND("it has %s, which stays with host %s; bring that host back"),
+  UNPROTECTED("no lease protects the disk behind %s; bring host %s back"),
   NOT_FENCED("host %s has no watchdog. Once its power is off, run: leasehold fenced %s"),
 
   /** The detail is the {@link StartAdvice}, which begins with the missing watchdog. */

@@ -568,6 +568,11 @@ public final class RestartRules {
               DISKS_CHANGING,
               String.join(", ", record.leases().stream().map(RecordedLease::disk).toList()));
       case BOUND -> blocked(BOUND, record.guest().hostBinding(), record.run().host());
+      case UNPROTECTED ->
+          blocked(
+              GuestReason.UNPROTECTED,
+              record.guest().unleasedDisks().getFirst(),
+              record.run().host());
       case NOT_FENCED -> notFenced();
       case TOO_OFTEN -> blocked(TOO_OFTEN, recent.size(), recent.getFirst().at().plusSeconds(3600));
     };

@@ -48,7 +48,7 @@ class FirmwareLeftoversTest {
             fault -> {
               throw new AssertionError(fault);
             });
-    notes.open(top.resolve("qemu/nvram"), top.resolve("swtpm"));
+    notes.open(List.of(top.resolve("qemu/nvram")), top.resolve("swtpm"));
     finishBackground();
     return notes;
   }

@@ -24,6 +24,8 @@ import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.ha.record.Verdicts.StartVerdict;
 import dev.leasehold.lease.Member;
+import dev.leasehold.libvirt.domain.Domain;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -310,6 +312,24 @@ class FailoverForecastTest {
         .endsWith(
             "WARNING guest b on kvm1 would not fail over: on kvm2: it needs 300 huge pages of 2048"
                 + " KiB, and 212 are left");
+  }
+
+  @Test
+  void aGuestWithStorageThatHasNoLeaseIsPromisedNoFailover() {
+    String xml =
+        "<domain><uuid>0-0-0-0-1</uuid><devices><disk><source file='/a'/></disk>"
+            + "<disk type='vhostuser'><source path='/run/a.sock'/></disk></devices></domain>";
+    Domain defined = Domain.parse(xml, Path.of("/nonexistent")).orElseThrow();
+    GuestRecord guest = SampleRecords.of("a").withDisksOf(defined, _ -> false, List.of());
+    records.add(guest);
+    offer(0, 1000);
+
+    assertThat(check())
+        .contains(
+            "WARNING guest a on kvm1 would not fail over: no lease protects the disk behind"
+                + " /run/a.sock");
+    assertThat(Veto.of(guest, new Veto.Loss(false, /* isSameHost= */ true, true, true), THEN))
+        .isEmpty();
   }
 
   @Test

@@ -7,7 +7,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -17,8 +19,9 @@ import java.util.stream.Stream;
  * the names of {@link NetworkDisks}.
  *
  * @param pools the directory with libvirt's files of storage pools
+ * @param volumes the names that volumes were found to have. They are not looked up again
  */
-record DiskSources(Path pools) {
+record DiskSources(Path pools, Map<String, String> volumes) {
   /** Pools whose volumes are files or devices in one directory, under their own names. */
   private static final Set<String> IN_DIRECTORY =
       Set.of("dir", "fs", "netfs", "logical", "disk", "zfs", "vstorage");
@@ -34,7 +37,12 @@ record DiskSources(Path pools) {
 
   /** Returns the sources that look volumes up in the pools beside a directory of guests. */
   static DiskSources beside(Path guests) {
-    return new DiskSources(guests.resolveSibling("storage"));
+    return beside(guests, new HashMap<>());
+  }
+
+  /** Like {@link #beside(Path)}, for a caller that keeps the names of volumes. */
+  static DiskSources beside(Path guests, Map<String, String> volumes) {
+    return new DiskSources(guests.resolveSibling("storage"), volumes);
   }
 
   /**
@@ -66,7 +74,7 @@ record DiskSources(Path pools) {
   private Optional<String> onNetwork(XmlElement source) {
     String protocol = source.attribute("protocol");
     if (protocol.isEmpty()) {
-      return pool(source).flatMap(pool -> networkVolume(source, pool));
+      return volume(source).filter(NetworkDisks::is);
     }
     String name = source.attribute("name");
     List<XmlElement> hosts = source.all("host").toList();
@@ -120,7 +128,8 @@ record DiskSources(Path pools) {
   /**
    * Describes a disk that libvirt asks no lease for, and whose source does not say which storage it
    * is: the socket of a vhost-user disk, the device of a vDPA disk, the adapter of a SCSI {@code
-   * <hostdev>}, or a volume of an iSCSI pool whose definition cannot be read.
+   * <hostdev>}, a volume of an iSCSI pool whose definition cannot be read, or a disk of a type that
+   * a later libvirt has added.
    */
   Optional<String> unidentified(XmlElement disk) {
     return disk.first("source").flatMap(source -> unidentified(disk, source));
@@ -133,7 +142,15 @@ record DiskSources(Path pools) {
       case "scsi_host" -> Optional.of(VHOST_TARGETS + source.attribute("wwpn"));
       case "scsi" ->
           source.first("adapter").map(it -> SCSI_HOSTS + it.attribute("name").replace("scsi_", ""));
-      default -> DomainXml.volume(disk).filter(_ -> isDirect(source) && name(disk).isEmpty());
+      case "", "file", "block", "dir", "volume" ->
+          DomainXml.volume(disk).filter(_ -> isDirect(source) && name(disk).isEmpty());
+      case "nvme" -> Optional.empty(); // It is a PCI device of the host.
+      case "network" ->
+          name(disk).isPresent() || source.is("protocol", "")
+              ? Optional.empty()
+              : Optional.of("a <source> with the protocol " + source.attribute("protocol"));
+      case String type ->
+          name(disk).isPresent() ? Optional.empty() : Optional.of("a <disk> of the type " + type);
     };
   }
 
@@ -147,7 +164,7 @@ record DiskSources(Path pools) {
         .map(key -> image.attributeOf("source", key))
         .filter(path -> !path.isEmpty())
         .findFirst()
-        .or(() -> image.first("source").flatMap(this::volume));
+        .or(() -> image.first("source").flatMap(this::volume).filter(it -> !NetworkDisks.is(it)));
   }
 
   /** Names a network image with its servers, but without the ports that libvirt fills in. */
@@ -160,15 +177,37 @@ record DiskSources(Path pools) {
     return source.all("host").map(it -> it.attribute("name") + it.attribute("socket")).toList();
   }
 
+  /** The path of a volume, or its name on the network. */
   private Optional<String> volume(XmlElement source) {
-    return pool(source)
-        .filter(pool -> IN_DIRECTORY.contains(pool.attribute("type")))
-        .map(pool -> pool.textOf("target", "path"))
-        .filter(directory -> !directory.isEmpty())
-        .map(directory -> directory + "/" + source.attribute("volume"));
+    if (source.is("pool", "")) {
+      return Optional.empty();
+    }
+    // libvirt gives a volume a new index each time that it is plugged in.
+    String key =
+        String.join(
+            "/",
+            source.attribute("index"),
+            source.attribute("mode"),
+            source.attribute("pool"),
+            source.attribute("volume"));
+    if (!volumes.containsKey(key)) {
+      pool(source)
+          .flatMap(pool -> volumeIn(pool, source))
+          .ifPresent(name -> volumes.putIfAbsent(key, name));
+    }
+    return Optional.ofNullable(volumes.get(key));
   }
 
-  /** The name {@code POOL/VOLUME} of a disk that has a path which only libvirt knows. */
+  private static Optional<String> volumeIn(XmlElement pool, XmlElement source) {
+    String volume = source.attribute("volume");
+    String directory = pool.textOf("target", "path");
+    if (IN_DIRECTORY.contains(pool.attribute("type"))) {
+      return directory.isEmpty() ? Optional.empty() : Optional.of(directory + "/" + volume);
+    }
+    return networkVolume(source, pool).or(() -> ScsiVolumes.OF_THIS_HOST.path(pool, volume));
+  }
+
+  /** The name {@code POOL/VOLUME} of a volume whose path cannot be found. */
   Optional<String> unresolved(XmlElement disk) {
     boolean isDirect = disk.first("source").filter(DiskSources::isDirect).isPresent();
     return DomainXml.volume(disk).filter(_ -> !isDirect && name(disk).isEmpty());

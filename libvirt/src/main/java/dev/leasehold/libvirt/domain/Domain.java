@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.domain;
 
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.libvirt.domain.DomainDisk.Access;
 import java.nio.file.Path;
 import java.util.List;
@@ -15,14 +16,19 @@ import java.util.stream.Stream;
  * The definition of a guest: what Leasehold needs of libvirt's {@code <domain>}. Immutable.
  *
  * @param disks the disks that have a path or a name on the network, in the order of the XML,
- *     followed by the iSCSI LUNs that are passed through as a {@code <hostdev>}
+ *     followed by the iSCSI LUNs that are passed through as a {@code <hostdev>}, and by the {@code
+ *     extraDisks}
+ * @param extraDisks the paths of the {@code disks} that libvirt does not know as disks, and asks no
+ *     lease for: what QEMU's extra arguments open for writing, and persistent memory
+ * @param persistentMemory the paths of the {@code extraDisks} that QEMU maps as memory, so that
+ *     every migration copies them
  * @param mirrors the targets of block copies and active commits that are under way
  * @param unidentifiedDisks writable disks that can have no lease, because nothing says which
- *     storage is behind them
- * @param unresolvedVolumes writable volumes of pools whose paths only libvirt knows, as {@code
- *     POOL/VOLUME}
+ *     storage is behind them; each is a path or a noun phrase
+ * @param unresolvedVolumes writable volumes of pools whose paths cannot be found on this host, as
+ *     {@code POOL/VOLUME}
  * @param leases the {@code <lease>} elements
- * @param nvram the file with the UEFI variables
+ * @param nvram the file with the UEFI variables, from {@code <nvram>} or {@code <varstore>}
  * @param nvramTemplate the file of which libvirt makes new UEFI variables; empty if none is named
  * @param loader the path of the firmware; empty for the default BIOS
  * @param tpmState the file with the state of an emulated TPM, if libvirt chooses its path
@@ -36,6 +42,8 @@ public record Domain(
     UUID uuid,
     String name,
     List<DomainDisk> disks,
+    List<String> extraDisks,
+    List<String> persistentMemory,
     List<DomainDisk> mirrors,
     List<String> unidentifiedDisks,
     List<String> unresolvedVolumes,
@@ -136,24 +144,33 @@ public record Domain(
     Stream<XmlElement> luns =
         domain.all("devices", "hostdev").filter(it -> it.attribute("type").startsWith("scsi"));
     List<XmlElement> disksAndLuns = Stream.concat(disks.stream(), luns).toList();
+    ExtraStorage extra = ExtraStorage.of(domain, sources);
+    Optional<XmlElement> variables =
+        domain.first("os", "nvram").or(() -> domain.first("os", "varstore"));
     try {
       return Optional.of(
           new Domain(
               UUID.fromString(domain.textOf("uuid").strip()),
               domain.textOf("name"),
-              disksAndLuns.stream()
-                  .flatMap(it -> sources.disk(it, access(it, sources)).stream())
+              Stream.concat(
+                      disksAndLuns.stream()
+                          .flatMap(it -> sources.disk(it, access(it, sources)).stream()),
+                      extra.disks().stream())
                   .toList(),
+              extra.disks().stream().map(DomainDisk::path).toList(),
+              extra.persistentMemory(),
               disks.stream().flatMap(disk -> mirror(disk, sources).stream()).toList(),
-              disksAndLuns.stream()
-                  .filter(disk -> !disk.has("readonly") && !disk.has("shareable"))
-                  .flatMap(disk -> sources.unidentified(disk).stream())
+              Stream.concat(
+                      disksAndLuns.stream()
+                          .filter(disk -> !disk.has("readonly") && !disk.has("shareable"))
+                          .flatMap(disk -> sources.unidentified(disk).stream()),
+                      extra.unidentified().stream())
                   .toList(),
               writable.stream().flatMap(disk -> sources.unresolved(disk).stream()).toList(),
               domain.all("devices", "lease").map(Domain::lease).toList(),
               domain.first("memory").map(it -> Long.parseLong(it.text().strip())).orElse(0L),
-              domain.first("os", "nvram").flatMap(nvram -> nvram(nvram, sources)),
-              domain.first("os", "nvram").map(it -> it.attribute("template")).orElse(""),
+              variables.flatMap(nvram -> nvram(nvram, sources)),
+              variables.map(it -> it.attribute("template")).orElse(""),
               domain.textOf("os", "loader").strip(),
               tpmState(domain),
               disks.stream()
@@ -161,9 +178,9 @@ public record Domain(
                   .flatMap(it -> sources.path(it).stream())
                   .toList(),
               directories(domain, sources),
-              paths(domain, sources),
+              paths(domain, sources, extra),
               ownUser(domain),
-              features(domain)));
+              features(domain, extra)));
     } catch (IllegalArgumentException e) {
       return Optional.empty(); // libvirt writes no such UUID, number or path
     }
@@ -193,7 +210,8 @@ public record Domain(
   private static Optional<Path> nvram(XmlElement nvram, DiskSources sources) {
     return sources
         .path(nvram)
-        .or(() -> Optional.of(nvram.text().strip()))
+        .or(() ->
+            Optional.of(nvram.is("path", "") ? nvram.text().strip() : nvram.attribute("path")))
         .filter(path -> path.startsWith("/"))
         .map(path -> Path.of(path).normalize());
   }
@@ -229,7 +247,7 @@ public record Domain(
    * Returns every value of the definition that looks like a path. A fixed list of elements would
    * not do, because libvirt keeps adding elements with paths.
    */
-  private static List<String> paths(XmlElement domain, DiskSources sources) {
+  private static List<String> paths(XmlElement domain, DiskSources sources, ExtraStorage extra) {
     Set<String> paths = new TreeSet<>();
     // libvirt does not interpret the content of these three elements.
     for (XmlElement part : domain.without("title", "description", "metadata").children()) {
@@ -240,6 +258,10 @@ public record Domain(
             .forEach(paths::add);
       }
     }
+    extra.disks().stream()
+        .flatMap(disk -> Stream.concat(Stream.of(disk.path()), disk.backingImages().stream()))
+        .filter(image -> image.startsWith("/"))
+        .forEach(paths::add);
     return List.copyOf(paths);
   }
 
@@ -251,15 +273,17 @@ public record Domain(
         .findFirst();
   }
 
-  private static Set<Feature> features(XmlElement domain) {
-    return Set.copyOf(Stream.of(Feature.values()).filter(it -> has(domain, it)).toList());
+  private static Set<Feature> features(XmlElement domain, ExtraStorage extra) {
+    return Set.copyOf(Stream.of(Feature.values()).filter(it -> has(domain, extra, it)).toList());
   }
 
-  private static boolean has(XmlElement domain, Feature feature) {
+  private static boolean has(XmlElement domain, ExtraStorage extra, Feature feature) {
     return switch (feature) {
       case HUGE_PAGES -> domain.has("memoryBacking", "hugepages");
       case HOST_DEVICE ->
           domain.has("devices", "hostdev")
+              || domain.all("devices", "disk").anyMatch(disk -> disk.is("type", "nvme"))
+              || extra.hasHostMemory()
               || domain
                   .all("devices", "interface")
                   .flatMap(XmlElement::withDescendants)
@@ -312,6 +336,11 @@ public record Domain(
   /** Whether the guest has a feature. */
   public boolean has(Feature feature) {
     return features.contains(feature);
+  }
+
+  /** Whether libvirt asks for the lease of a disk before it starts the guest's CPUs. */
+  public boolean isAnnounced(String disk) {
+    return !NetworkDisks.is(disk) && !extraDisks.contains(disk);
   }
 
   /** The disks that are not read-only, without the targets of block jobs. */

@@ -57,11 +57,6 @@ public record DomainDisk(String path, Access access, List<String> dataFiles, Lis
     }
   }
 
-  /** Whether QEMU reaches the top image by itself. libvirt never asks for the lease of one. */
-  public boolean isOnNetwork() {
-    return NetworkDisks.is(path);
-  }
-
   /** Whether other guests may use the top image while this guest runs. */
   public boolean shared() {
     return access != Access.EXCLUSIVE;

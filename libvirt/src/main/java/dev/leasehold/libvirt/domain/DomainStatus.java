@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.domain;
 
+import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.ProcFile;
 import java.io.IOException;
 import java.io.InputStream;
@@ -11,6 +12,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -26,6 +28,8 @@ import java.util.stream.Stream;
  * @param blockJobImages the images that block jobs write to, apart from the domain's mirrors: the
  *     lower images of a commit, the files of a backup, and disks that were unplugged during a job
  * @param backupFiles the targets and scratch files of a backup that is under way
+ * @param sharedFirmware the files with firmware state, such as UEFI variables, that are not on a
+ *     local file system
  * @param domainXml the text of the {@code <domain>}, which libvirt accepts as a definition
  * @param length the characters of the whole file, which the memory of this object is proportional
  *     to
@@ -39,6 +43,7 @@ public record DomainStatus(
     boolean hasBlockJob,
     List<DomainDisk> blockJobImages,
     List<String> backupFiles,
+    List<String> sharedFirmware,
     String domainXml,
     int length) {
 
@@ -101,11 +106,15 @@ public record DomainStatus(
 
   /** Like {@link #read}, but parses the given text of a status file. */
   public static Optional<DomainStatus> parse(String xml, Path directory) {
-    DiskSources sources = DiskSources.beside(directory);
+    return parse(xml, _ -> DiskSources.beside(directory));
+  }
+
+  /** Like {@link #parse(String, Path)}, with the sources for the pid that the file names. */
+  static Optional<DomainStatus> parse(String xml, Function<String, DiskSources> sourcesOfPid) {
     try {
       return XmlElement.parse(xml)
           .filter(root -> root.name().equals("domstatus") && !root.attribute("state").isEmpty())
-          .flatMap(root -> of(root, xml, sources));
+          .flatMap(root -> of(root, xml, sourcesOfPid.apply(root.attribute("pid"))));
     } catch (NumberFormatException e) {
       return Optional.empty();
     }
@@ -127,6 +136,7 @@ public record DomainStatus(
                 root.has("blockjobs", "blockjob"),
                 blockJobImages(root, sources),
                 backupFiles(root, sources),
+                SharedFirmware.of(root.first("domain").orElseThrow(), domain, Mounts::own),
                 domainXml(xml),
                 xml.length()));
   }

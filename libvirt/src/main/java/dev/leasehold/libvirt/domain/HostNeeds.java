@@ -94,7 +94,7 @@ public record HostNeeds(
   private static String hardware(XmlElement domain) {
     return domain
         .without("name", "uuid", "title", "description", "metadata", "genid", "sysinfo")
-        .changing("os", os -> os.without("smbios", "nvram"))
+        .changing("os", os -> os.without("smbios", "nvram", "varstore"))
         .changing("devices", it -> it.without("disk").changing("tpm", HostNeeds::withoutStatePath))
         .changing("devices", it -> it.changing("interface", card -> card.without("mac")))
         .toXml()

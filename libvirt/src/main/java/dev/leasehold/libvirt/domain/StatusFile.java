@@ -5,7 +5,10 @@ import java.lang.ref.SoftReference;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * libvirt's status file of one guest, for a reader that asks often. The file is read at each call,
@@ -25,6 +28,13 @@ public final class StatusFile {
   /** The modification time of the last text, unless the file could change again in that tick. */
   private volatile Optional<Instant> settled = Optional.empty();
 
+  /**
+   * The names of the volumes of the last process, by its pid. QEMU keeps a volume open when its
+   * pool is stopped or redefined, or when the links to its device change, so its lease must stay,
+   * too.
+   */
+  private final Map<String, Map<String, String>> volumes = new ConcurrentHashMap<>();
+
   private record Parsed(String text, Optional<DomainStatus> status) {}
 
   /**
@@ -43,10 +53,16 @@ public final class StatusFile {
     String text = LibvirtFiles.read(directory, name).orElse("");
     Parsed known = last.get();
     if (known == null || !known.text().equals(text)) {
-      known = new Parsed(text, DomainStatus.parse(text, directory));
+      known = new Parsed(text, DomainStatus.parse(text, this::sourcesOf));
       last = new SoftReference<>(known);
     }
     return known.status();
+  }
+
+  private DiskSources sourcesOf(String pid) {
+    volumes.keySet().retainAll(Set.of(pid));
+    return DiskSources.beside(
+        directory, volumes.computeIfAbsent(pid, _ -> new ConcurrentHashMap<>()));
   }
 
   /**

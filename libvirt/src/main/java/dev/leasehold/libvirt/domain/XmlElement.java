@@ -89,6 +89,11 @@ record XmlElement(
         List.copyOf(children));
   }
 
+  /** The element's name without its prefix. */
+  String localName() {
+    return name.substring(name.indexOf(':') + 1);
+  }
+
   /** The value of an attribute; the empty string if the element does not have it. */
   String attribute(String key) {
     return attributes.getOrDefault(key, "");

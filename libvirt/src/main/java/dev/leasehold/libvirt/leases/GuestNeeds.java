@@ -49,7 +49,7 @@ record GuestNeeds(
         ? Optional.of(NO_STATUS)
         : status.get().domain().unresolvedVolumes().stream()
             .findFirst()
-            .map(volume -> "only libvirt knows the path of its volume " + volume);
+            .map(volume -> "the path of its volume %s cannot be found".formatted(volume));
   }
 
   /** The images and lease elements that the guest needs exclusively. */

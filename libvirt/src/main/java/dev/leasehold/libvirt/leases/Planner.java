@@ -44,6 +44,7 @@ record Planner(LeaseholdConfig config, LeaseNaming naming, TimedCalls files) {
       Stream.of(domain.writableDisks(), domain.mirrors(), status.blockJobImages())
           .flatMap(List::stream)
           .forEach(disk -> addImages(wanted, disk));
+      status.sharedFirmware().forEach(file -> add(wanted, new Wanted.Disk(file, false)));
     }
     return wanted;
   }

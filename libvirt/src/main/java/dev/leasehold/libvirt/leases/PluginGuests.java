@@ -125,7 +125,9 @@ public final class PluginGuests {
    */
   private List<LeaseRequest> requests(DomainStatus status) {
     List<DomainDisk> disks =
-        status.domain().writableDisks().stream().filter(disk -> !disk.isOnNetwork()).toList();
+        status.domain().writableDisks().stream()
+            .filter(disk -> status.domain().isAnnounced(disk.path()))
+            .toList();
     if (disks.stream().map(DomainDisk::path).distinct().count() < disks.size()) {
       return List.of(); // the plugin holds such a lease twice, so its request cannot be repeated
     }

@@ -56,7 +56,7 @@ class NetworkDiskNamesTest {
     Domain domain =
         withDevices(disk("protocol='%s' name='%s'".formatted(protocol, name), children));
     assertThat(GuestDisks.exclusive(domain)).containsExactly(expected);
-    assertThat(domain.disks().getFirst().isOnNetwork()).isTrue();
+    assertThat(domain.isAnnounced(expected)).isFalse();
     assertThat(NetworkDisks.ofTyped(expected)).isEqualTo(expected);
   }
 

@@ -43,6 +43,28 @@ class StatusFileTest {
   }
 
   @Test
+  void aVolumeKeepsItsPathForAsLongAsTheProcessLives() throws IOException {
+    Path guests = Files.createDirectory(directory.resolve("qemu"));
+    Path pool = Files.createDirectory(directory.resolve("storage")).resolve("p.xml");
+    Files.writeString(pool, "<pool type='dir'><target><path>/srv</path></target></pool>");
+    String status =
+        "<domstatus state='%s' pid='%d'><domain><uuid>0-0-0-0-1</uuid><devices><disk type='volume'>"
+            + "<source pool='p' volume='a' index='1'/></disk></devices></domain></domstatus>";
+    StatusFile file = new StatusFile(guests, "web");
+    Files.writeString(guests.resolve("web.xml"), status.formatted("running", 7));
+    assertThat(file.read().orElseThrow().domain().disks()).hasSize(1);
+
+    Files.delete(pool);
+    Files.writeString(guests.resolve("web.xml"), status.formatted("paused", 7));
+    assertThat(file.read().orElseThrow().domain().disks())
+        .extracting(DomainDisk::path)
+        .containsExactly("/srv/a");
+
+    Files.writeString(guests.resolve("web.xml"), status.formatted("paused", 8));
+    assertThat(file.read().orElseThrow().domain().unresolvedVolumes()).containsExactly("p/a");
+  }
+
+  @Test
   void aFileThatMayChangeWithinTheSameTickIsAlwaysRead() throws IOException {
     StatusFile file = new StatusFile(directory, "web");
     Instant notPast = Instant.now().plus(Duration.ofDays(1));
