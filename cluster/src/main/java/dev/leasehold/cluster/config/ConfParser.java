@@ -8,9 +8,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Parses a {@code .conf} file. In a file of libvirt it accepts and refuses what libvirt does, with
- * libvirt's messages (docs/spec/libvirt-sanlock.md 2.2; {@code RealParserTest} compares it with the
- * real parser). In Leasehold's own files it accepts more: see {@link ConfFile.Syntax}.
+ * Parses a {@code .conf} file. In a file of libvirt it accepts and refuses what libvirt 9.0 does,
+ * with libvirt's messages (docs/spec/libvirt-sanlock.md 2.2; {@code RealParserTest} compares it
+ * with the real parser). In Leasehold's own files it accepts more: see {@link ConfFile.Syntax}.
  */
 final class ConfParser {
   /** Deeper lists are refused: no key takes one, and each level costs stack. */

@@ -54,6 +54,14 @@ class ConfFileTest {
             new ConfFile.Setting("e", new ConfValue.IntegerValue(7, false), 6));
   }
 
+  /** This is no sample, because libvirt's versions disagree about it. */
+  @Test
+  void aNumberOf64BitsDoesNotSpoilTheFile() throws ConfException {
+    assertThat(parse("max_core = 18446744073709551615"))
+        .containsExactly(
+            new ConfFile.Setting("max_core", new ConfValue.Text("18446744073709551615"), 1));
+  }
+
   @Test
   void refusesListsThatWouldExhaustTheStack() {
     assertThatThrownBy(() -> parse("x = " + "[".repeat(100_000) + "]".repeat(100_000)))

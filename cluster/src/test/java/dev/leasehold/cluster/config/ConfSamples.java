@@ -43,7 +43,6 @@ final class ConfSamples {
           good("x = +5"),
           good("x = -0"),
           good("x = 003"),
-          good("x = 18446744073709551615"),
           good("x = \"M\u00fcller\""),
           good("x=1;"),
           good("x=1;\n\n"),
