@@ -93,6 +93,29 @@ public record FirmwareRules(
         : question(atRisk);
   }
 
+  /**
+   * Decides about a start on a host that lacks the key of the guest's record. Such a host can only
+   * use its own files, which are stale if the leases show that another host had the last run.
+   */
+  public static FirmwareDecision withoutKey(
+      String guest, String host, Optional<LastWriter> lastWriter, List<FirmwareFiles.Copy> copies) {
+    List<String> local =
+        copies.stream().filter(it -> !it.isShared()).map(it -> it.kind().displayName()).toList();
+    if (local.isEmpty() || lastWriter.isEmpty() || lastWriter.get().hostName().equals(host)) {
+      return new Start(Set.of());
+    }
+    return new Refusal(
+        ("guest %s is not started, because it ran last on host %s, and host %s lacks the cluster"
+                + " key to read its newest %s. Start it on %2$s, or copy the key: run \"leasehold"
+                + " key export\" there, and \"leasehold key import\" here")
+            .formatted(
+                guest,
+                HostNames.displayName(lastWriter.get().hostName()),
+                host,
+                String.join(" and ", local)),
+        false);
+  }
+
   private boolean isChosen(FirmwareChoice state) {
     return choice.equals(Optional.of(state));
   }

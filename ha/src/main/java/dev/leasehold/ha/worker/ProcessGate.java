@@ -413,8 +413,6 @@ public final class ProcessGate {
     if (process.hasFirmware() && !isInstalled) {
       try {
         installFirmware(guest, process);
-      } catch (ClusterKeyException e) {
-        // starts() has already warned that the record cannot be read.
       } catch (IOException e) {
         throw LeaseFailure.unavailable(
             ("guest %s does not get its newest UEFI variables or TPM state: %s; fix that. To"
@@ -484,12 +482,22 @@ public final class ProcessGate {
     long begun = ports.nanos();
     while (true) {
       // This host's own save of the state may still be under way.
-      Optional<RecordWithArchive> stored =
-          ledger.exclusively(() -> ports.store().kept(guest.uuid()));
-      Examination.RecordFile file = ledger.fileOf(stored.map(RecordWithArchive::record));
+      Optional<RecordWithArchive> stored;
+      Examination.RecordFile file;
+      try {
+        stored = ledger.exclusively(() -> ports.store().kept(guest.uuid()));
+        file = ledger.fileOf(stored.map(RecordWithArchive::record));
+      } catch (ClusterKeyException e) {
+        stored = Optional.empty();
+        file = Examination.RecordFile.LOCKED;
+      }
+      if (file == Examination.RecordFile.LOCKED) {
+        requireOwnFirmware(guest, process, writer);
+        return;
+      }
       Optional<RecordWithArchive> kept = stored.filter(it -> it.record().hasRun());
       Optional<GuestRecord> record = kept.map(RecordWithArchive::record);
-      if (file == Examination.RecordFile.LOCKED || runs.detectCopy(guest, process, record)) {
+      if (runs.detectCopy(guest, process, record)) {
         return;
       }
       FirmwareFiles files = process.firmware(kept);
@@ -514,6 +522,15 @@ public final class ProcessGate {
           ports.tasks().sleep(FIRMWARE_POLL);
         }
       }
+    }
+  }
+
+  private void requireOwnFirmware(Guest guest, GuestProcess process, Optional<LastWriter> writer)
+      throws IOException, LeaseFailure {
+    List<FirmwareFiles.Copy> copies = process.firmware(Optional.empty()).copies();
+    if (FirmwareRules.withoutKey(guest.name(), ports.hostName(), writer, copies)
+        instanceof FirmwareRules.Refusal refused) {
+      throw noted(LeaseFailure.unavailable(refused.message()));
     }
   }
 

@@ -34,6 +34,7 @@ class FirmwareStateTest {
         guest.writeOn("a");
         itEndsAsATransientGuestAndIsDefinedThere();
         itIsDestroyedAndStartedElsewhereAtOnce();
+        aHostWithoutTheKeyRefusesIt();
         itIsForgotten();
         itIsUndefinedAndDefinedAgain();
         itsTpmIsRestoredFromABackupOnTheOtherHost();
@@ -72,8 +73,17 @@ class FirmwareStateTest {
     checkAndWrite(to);
   }
 
-  private void itIsForgotten() throws IOException {
+  private void aHostWithoutTheKeyRefusesIt() throws IOException {
     guest.stopOn("b");
+    lab.sh("a", "mv /etc/leasehold/cluster.key /etc/leasehold/aside");
+    lab.awaitLog("a", "this host has no cluster key");
+
+    assertThat(guest.tryStartOn("a").failed().output())
+        .contains("it ran last on host labb, and host laba lacks the cluster key");
+    lab.sh("a", "mv /etc/leasehold/aside /etc/leasehold/cluster.key");
+  }
+
+  private void itIsForgotten() throws IOException {
     lab.leasehold("a", "guests", GUEST, "--forget").succeeded();
 
     guest.startOn("a");
