@@ -4,6 +4,8 @@ package dev.leasehold.daemon.systemd;
 import dev.leasehold.daemon.watchdog.WdmdLink;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
+import dev.leasehold.linux.watchdog.KernelWatchdogs;
+import dev.leasehold.linux.watchdog.WatchdogUsers;
 import dev.leasehold.linux.watchdog.Wdmd;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
@@ -13,7 +15,17 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 
 /** The real wdmd, reached over connections that systemd keeps between two daemons. */
-public record KeptWdmd(KeptSockets kept) implements WdmdLink {
+public final class KeptWdmd implements WdmdLink {
+  private final KeptSockets kept;
+
+  /** Remembered, because wdmd closes its device when a reset is due. */
+  private volatile Optional<String> device = Optional.empty();
+
+  /** Creates the link, which connects to wdmd only when it is used. */
+  public KeptWdmd(KeptSockets kept) {
+    this.kept = kept;
+  }
+
   @Override
   public boolean runs() {
     try {
@@ -48,7 +60,23 @@ public record KeptWdmd(KeptSockets kept) implements WdmdLink {
   }
 
   @Override
+  public Optional<String> lateDevice(int fireTimeout) {
+    return device.filter(path -> KernelWatchdogs.HOST.needsHalvedTimeout(path, fireTimeout));
+  }
+
+  /** Searches the processes only on a host that has a chip which may fire late. */
+  private void findDevice(int fireTimeout) {
+    KernelWatchdogs devices = KernelWatchdogs.HOST;
+    if (device.isEmpty()
+        && devices.candidates(KernelWatchdogs.FIRST).stream()
+            .anyMatch(path -> devices.needsHalvedTimeout(path, fireTimeout))) {
+      device = WatchdogUsers.of(devices.root()).deviceOfWdmd();
+    }
+  }
+
+  @Override
   public Optional<Watchdog.Test> inherit(String test, int fireTimeout) {
+    findDevice(fireTimeout);
     return kept.takeTest(test)
         .map(found ->
             client(fireTimeout).inherited(found.connection(), test, /* kept= */ found.name()));
@@ -56,7 +84,9 @@ public record KeptWdmd(KeptSockets kept) implements WdmdLink {
 
   @Override
   public Watchdog.Test open(String test, int fireTimeout) throws WatchdogException {
-    return client(fireTimeout).open(test);
+    Watchdog.Test opened = client(fireTimeout).open(test);
+    findDevice(fireTimeout);
+    return opened;
   }
 
   private Wdmd client(int fireTimeout) {

@@ -233,7 +233,7 @@ public final class HostWatchdog implements Watchdog {
     if (usesWdmd) {
       all.forEach(it -> it.repairAt(ports.wdmd(), orders.fireTimeout()));
     }
-    Optional<String> gap = usesWdmd ? gapOfWdmd(all) : gapOf(device, orders);
+    Optional<String> gap = usesWdmd ? gapOfWdmd(all, orders) : gapOf(device, orders);
     // A watchdog that gets a deadline only after its expiry fires later than other hosts expect.
     if (gap.isEmpty()
         && before.gap().isPresent()
@@ -325,7 +325,13 @@ public final class HostWatchdog implements Watchdog {
     }
   }
 
-  private static Optional<String> gapOfWdmd(List<LockspaceDeadline> all) {
+  private Optional<String> gapOfWdmd(List<LockspaceDeadline> all, Orders orders) {
+    Optional<String> late = ports.wdmd().lateDevice(orders.fireTimeout());
+    if (late.isPresent()) {
+      return Optional.of(
+          "wdmd's device %s may fire only after twice its timeout (\"leasehold check\" has the remedy)"
+              .formatted(late.get()));
+    }
     return all.stream()
         .filter(LockspaceDeadline::isArmed)
         .flatMap(it -> it.wdmdFault().stream())

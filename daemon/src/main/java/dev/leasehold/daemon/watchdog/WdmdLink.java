@@ -24,6 +24,12 @@ public interface WdmdLink {
    */
   OptionalLong deadTestExpiry();
 
+  /**
+   * Returns wdmd's device if it may reset the host later than this timeout, in seconds, allows.
+   * That is known once a test has been opened or inherited.
+   */
+  Optional<String> lateDevice(int fireTimeout);
+
   /** Takes the previous daemon's connection for a test, if systemd has kept it. */
   Optional<Watchdog.Test> inherit(String test, int fireTimeout);
 

@@ -104,6 +104,11 @@ public final class TestRecovery {
     }
 
     @Override
+    public Optional<String> lateDevice(int fireTimeout) {
+      return Optional.empty();
+    }
+
+    @Override
     public Optional<Watchdog.Test> inherit(String test, int fireTimeout) {
       return Optional.empty();
     }

@@ -92,7 +92,8 @@ final class WatchdogCheck {
   private static CheckResult ofWdmd(KernelWatchdogs devices, String path, LeaseholdConfig config) {
     WatchdogFacts facts = devices.facts(path);
     if (devices.needsHalvedTimeout(path, config.watchdogFireTimeout())) {
-      return Topic.WATCHDOG.warning(
+      return Topic.WATCHDOG.unsafe(
+          ProblemKind.NO_WATCHDOG,
           "wdmd runs, but the watchdog %s (%s) may reset this host only after twice its timeout"
                   .formatted(path, facts.identity())
               + WITHOUT,

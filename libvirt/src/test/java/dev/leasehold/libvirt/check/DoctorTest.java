@@ -330,7 +330,7 @@ class DoctorTest {
     write("sys/class/watchdog/watchdog0/timeout", "60\n");
     assertFound(
         examine(""),
-        "WARNING",
+        "CRITICAL",
         Topic.WATCHDOG,
         "wdmd runs, but the watchdog /dev/watchdog (iTCO_wdt)");
     write("sys/class/watchdog/watchdog0/timeout", "30\n");
@@ -357,7 +357,7 @@ class DoctorTest {
     write("sys/class/watchdog/watchdog1/identity", "iTCO_wdt\n");
     assertFound(
         examine(""),
-        "WARNING",
+        "CRITICAL",
         Topic.WATCHDOG,
         "wdmd runs, but the watchdog /dev/watchdog1 (iTCO_wdt)");
   }

@@ -20,6 +20,10 @@ final class Chip {
   final String path;
   boolean hasSysfs = true;
   boolean isStoppable = true;
+
+  /** Only for wdmd: the guard's halving of the timeout lies below this model. */
+  boolean countsTwice;
+
   int minTimeout = 1;
   int failures;
   Optional<String> defect = Optional.empty();
@@ -64,7 +68,7 @@ final class Chip {
 
   private void restart() {
     if (!hasFired()) {
-      firesAt = scheduler.now() + timeout * Host.SECOND;
+      firesAt = scheduler.now() + (countsTwice ? 2 : 1) * timeout * Host.SECOND;
     }
   }
 

@@ -98,6 +98,11 @@ final class ModelWdmd {
       }
 
       @Override
+      public Optional<String> lateDevice(int fireTimeout) {
+        return chip.filter(it -> it.countsTwice).map(it -> it.path);
+      }
+
+      @Override
       public Optional<Watchdog.Test> inherit(String test, int fireTimeout) {
         Optional<Connection> kept =
             connections.reversed().stream()

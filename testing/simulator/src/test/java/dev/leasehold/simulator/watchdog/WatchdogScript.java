@@ -93,6 +93,7 @@ public final class WatchdogScript {
             host.scheduler);
     chip.hasSysfs = !traits.contains("no-sysfs");
     chip.isStoppable = !traits.contains("nowayout");
+    chip.countsTwice = traits.contains("counts-twice");
     chip.minTimeout = traits.contains("min-120") ? 120 : traits.contains("min-30") ? 30 : 1;
     chip.defect = Optional.of("only raises an alarm").filter(_ -> traits.contains("alarm-only"));
     host.chips.add(chip);
