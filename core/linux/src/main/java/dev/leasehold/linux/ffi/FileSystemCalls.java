@@ -26,6 +26,8 @@ public final class FileSystemCalls {
   private static final int W_OK = 2;
   private static final int AT_EACCESS = 0x200;
   private static final int F_OFD_GETLK = 36;
+  private static final int F_OFD_SETLK = 37;
+  private static final int F_RDLCK = 0;
   private static final int F_WRLCK = 1;
   private static final int F_UNLCK = 2;
   private static final int AT_FDCWD = -100;
@@ -146,6 +148,27 @@ public final class FileSystemCalls {
     // struct flock begins with the type. Its other fields are zero, which means the whole file.
     int[] lock = {F_WRLCK, 0, 0, 0, 0, 0, 0, 0};
     return callInt("fcntl", fd, F_OFD_GETLK, lock) == 0 && (short) lock[0] != F_UNLCK;
+  }
+
+  /** Like {@link #hasRangeLock}, for one byte. */
+  public static boolean hasByteLock(int fd, int offset) {
+    int[] lock = byteLock(F_WRLCK, offset);
+    return callInt("fcntl", fd, F_OFD_GETLK, lock) == 0 && (short) lock[0] != F_UNLCK;
+  }
+
+  /** fcntl(2) with F_OFD_SETLK: takes a shared lock on one byte, without waiting. */
+  public static int lockByteShared(int fd, int offset) {
+    return callInt("fcntl", fd, F_OFD_SETLK, byteLock(F_RDLCK, offset));
+  }
+
+  /** Undoes {@link #lockByteShared}. */
+  public static int unlockByte(int fd, int offset) {
+    return callInt("fcntl", fd, F_OFD_SETLK, byteLock(F_UNLCK, offset));
+  }
+
+  /** struct flock in little-endian words: type, padding, start and length of 64 bits, and pid. */
+  private static int[] byteLock(int type, int offset) {
+    return new int[] {type, 0, offset, 0, 1, 0, 0, 0};
   }
 
   /**
