@@ -115,8 +115,10 @@ record KeyType(
    * so that the error can quote it.
    */
   ConfValue plain(ConfValue typed) {
-    return typed instanceof ConfValue.Text(String text)
-        ? parser.apply(text).filter(accepts).orElse(typed)
-        : typed;
+    if (!(typed instanceof ConfValue.Text(String text))) {
+      return typed;
+    }
+    Predicate<ConfValue> looksAsTyped = value -> value.shown().equals(text);
+    return parser.apply(text).filter(accepts.or(looksAsTyped)).orElse(typed);
   }
 }
