@@ -348,7 +348,7 @@ public final class DiskLeases implements AutoCloseable {
    */
   public void connected(Guest guest) throws LeaseFailure {
     Optional<GuestHolder> holder = holders.find(guest);
-    if (holder.isEmpty() && files.get("the status of " + guest, () -> hasNetworkDisk(guest))) {
+    if (holder.isEmpty() && files.get("the status of " + guest, () -> hasUnannouncedDisk(guest))) {
       holder = Optional.of(holders.of(guest));
     }
     for (Wanted disk : holder.isPresent() ? holder.get().unannouncedDisks() : List.<Wanted>of()) {
@@ -357,14 +357,16 @@ public final class DiskLeases implements AutoCloseable {
   }
 
   /**
-   * Whether the guest's process is a QEMU with a network disk. A new process is not QEMU yet, and
-   * gets its leases in {@link #beforeExec}.
+   * Whether the guest's process is a QEMU with an unannounced disk. A new process is not QEMU yet,
+   * and gets its leases in {@link #beforeExec}.
    */
-  private boolean hasNetworkDisk(Guest guest) {
+  private boolean hasUnannouncedDisk(Guest guest) {
     return DomainStatus.isQemuOf(guest.uuid(), guest.pid())
         && DomainStatus.read(world.guests(), guest.name())
             .filter(it -> it.pid() == guest.pid())
-            .filter(it -> planner.wanted(it).values().stream().anyMatch(Planner::isUnannounced))
+            .filter(it ->
+                planner.wanted(it).values().stream()
+                    .anyMatch(disk -> Planner.isUnannounced(disk, it)))
             .isPresent();
   }
 

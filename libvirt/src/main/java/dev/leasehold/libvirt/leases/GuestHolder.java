@@ -29,6 +29,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -86,6 +87,7 @@ final class GuestHolder {
   private final StaleMemory memory;
   private final RestoreCheck restore;
   private final UnwantedPause pause;
+  private final CopyGuard copies;
   private final Announcements announcements = new Announcements();
   private final ReentrantLock turn = new ReentrantLock(true);
 
@@ -147,6 +149,7 @@ final class GuestHolder {
     this.restore = new RestoreCheck(services, guest, history, memo);
     this.handover = new Handover(() -> migration.hasDestination(memory::noteDestination));
     this.pause = new UnwantedPause(services, held, memory, memo);
+    this.copies = new CopyGuard(services.files());
     this.memo = memo;
     GuestMemo.decode(memo).forEach(announcements::put);
   }
@@ -391,20 +394,41 @@ final class GuestHolder {
     if (!own.isEmpty()) {
       migration.take(own.values().stream().flatMap(List::stream).toList(), waiting(), OTHER_END);
     }
-    List<Refusal> imagesAtSource = new ArrayList<>();
+    Map<Wanted, Refusal> atSource = new LinkedHashMap<>();
     for (Map.Entry<Wanted, List<Need>> plan : own.entrySet()) {
-      Optional<Refusal> atSource = takeUnlessAtSource(plan.getValue());
-      if (atSource.isPresent()) {
+      Optional<Refusal> refusal = takeUnlessAtSource(plan.getValue());
+      if (refusal.isPresent()) {
         memory.beforeArrival(plan.getValue());
+        atSource.put(plan.getKey(), refusal.get());
       }
-      atSource.filter(_ -> Planner.isImage(plan.getKey())).ifPresent(imagesAtSource::add);
     }
     saveMemoOrFail();
-    // libvirt does not say which disks it copies. If the source holds the leases of all images, the
-    // migration would copy a disk onto itself.
-    long images = own.keySet().stream().filter(Planner::isImage).count();
-    if (status.job().copiesStorage() && images > 0 && imagesAtSource.size() == images) {
-      throw Refusals.copiedOntoItself(imagesAtSource.getFirst(), services.planner());
+    for (String path : status.domain().persistentMemory()) {
+      Refusal refusal = atSource.get(new Wanted.Disk(path, false));
+      if (refusal != null) {
+        throw Refusals.memoryCopiedOntoItself(refusal, services.planner());
+      }
+    }
+    if (status.job().copiesStorage()) {
+      guardCopy(
+          own.keySet().stream().filter(it -> Planner.isImage(it) && needs.isDevice(it)).toList(),
+          atSource);
+    }
+  }
+
+  /**
+   * Keeps a migration that copies storage from copying a shared disk onto itself. libvirt does not
+   * say which disks it copies, so the migration is refused only if the source has all of them.
+   */
+  private void guardCopy(List<Wanted> disks, Map<Wanted, Refusal> atSource) throws LeaseFailure {
+    List<Wanted> shared = disks.stream().filter(atSource::containsKey).toList();
+    if (!shared.isEmpty() && shared.equals(disks)) {
+      throw Refusals.copiedOntoItself(
+          Objects.requireNonNull(atSource.get(shared.getFirst())), services.planner());
+    }
+    process.onExit(copies::end);
+    for (Wanted disk : shared) {
+      copies.protect(disk);
     }
   }
 
@@ -434,8 +458,8 @@ final class GuestHolder {
   // ---- libvirt's calls ----
 
   /**
-   * Returns the network disks that libvirt would ask for on the connection that it has just opened,
-   * if it treated them like files.
+   * Returns the unannounced disks that libvirt would ask for on the connection that it has just
+   * opened, if it treated them like files.
    *
    * <p>libvirt opens a connection before it starts the guest's CPUs, even if it has no disk to ask
    * for. It also opens one when it has stopped them, and when it plugs a device in or out, and the
@@ -453,7 +477,7 @@ final class GuestHolder {
       return List.of();
     }
     return services.planner().wanted(status.get()).values().stream()
-        .filter(disk -> !disk.shared() && Planner.isUnannounced(disk))
+        .filter(disk -> !disk.shared() && Planner.isUnannounced(disk, status.get()))
         .filter(disk -> !status.get().isPaused() || memory.hasGaps() || !holdsExclusively(disk))
         .toList();
   }
@@ -481,6 +505,7 @@ final class GuestHolder {
    */
   boolean acquire(Wanted asked) throws LeaseFailure {
     try (Turn _ = takeTurn()) {
+      copies.lift();
       sharedDisks = Set.of();
       GuestNeeds needs = needs(status());
       noteLimitation(needs);
@@ -834,6 +859,9 @@ final class GuestHolder {
   }
 
   private Outcome reconcile(GuestNeeds needs) throws LeaseFailure {
+    if (!needs.is(Operation.MIGRATION_IN)) {
+      copies.lift(); // libvirt asks for no disk of a guest that arrives paused.
+    }
     hasWritten |= needs.runs() || (wasAllowedToRun && !needs.is(Operation.MIGRATION_IN));
     if (needs.runs()) {
       restore.cpusRun();
@@ -910,7 +938,9 @@ final class GuestHolder {
       }
       leases.take(List.of(wanted), terms);
       // A network disk that is plugged in always gets its lease this way, so that is no news.
-      return lacked && needs.isDevice(wanted) && !Planner.isUnannounced(wanted);
+      return lacked
+          && needs.isDevice(wanted)
+          && !Planner.isUnannounced(wanted, needs.status().orElseThrow());
     }
     leases.take(List.of(wanted), terms.withShareEnough(true));
     return false;

@@ -72,11 +72,11 @@ record Planner(LeaseholdConfig config, LeaseNaming naming, TimedCalls files) {
   }
 
   /**
-   * Whether this is a disk that libvirt neither asks for nor gives up, because it is on the
-   * network.
+   * Whether this is a disk that libvirt neither asks for nor gives up, such as one on the network
+   * or in QEMU's extra arguments.
    */
-  static boolean isUnannounced(Wanted wanted) {
-    return wanted instanceof Wanted.Disk disk && NetworkDisks.is(disk.path());
+  static boolean isUnannounced(Wanted wanted, DomainStatus status) {
+    return wanted instanceof Wanted.Disk disk && !status.domain().isAnnounced(disk.path());
   }
 
   /**

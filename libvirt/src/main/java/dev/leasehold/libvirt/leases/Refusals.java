@@ -157,6 +157,15 @@ final class Refusals {
             + hint(refusal, planner));
   }
 
+  /** The failure for a migration whose destination would map the source's persistent memory. */
+  static LeaseFailure memoryCopiedOntoItself(Refusal refusal, Planner planner) {
+    return busy(
+        refusal.message()
+            + "; a migration copies persistent memory, and would write over that file while it is"
+            + " in use: if both hosts share the file, shut the guest down to move it"
+            + hint(refusal, planner));
+  }
+
   private static LeaseFailure busy(String message) {
     return new LeaseFailure(LeaseFailure.Kind.BUSY, message);
   }

@@ -43,6 +43,7 @@ import dev.leasehold.libvirt.leases.RevertWatch;
 import dev.leasehold.libvirt.leases.Wanted;
 import dev.leasehold.libvirt.virtlockd.rpc.LockCall;
 import dev.leasehold.libvirt.virtlockd.rpc.RpcError;
+import dev.leasehold.linux.ImageProbe;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.Waiting;
@@ -1070,6 +1071,20 @@ class LeasesOfProcessesTest {
     switchOver(source, disk);
     assertThat(source.holds(disk)).isEqualTo(NONE);
     source.is(RUNNING, disk).awaitHolds(disk, EXCLUSIVE);
+  }
+
+  @Test
+  void aMigrationThatCopiesAnotherDiskCannotWriteASharedOneBeforeTheSwitchOver() throws Exception {
+    String shared = Files.createFile(directory.resolve("not-copied")).toString();
+    Qemu source = Qemu.on(one, "mixed").boot(shared);
+    Qemu destination = Qemu.on(two, "mixed").is(RECEIVING_COPY, shared, "/srv/mixed-copy");
+    assertThat(destination.exec()).isEqualTo(GRANTED);
+    assertThat(ImageProbe.isLocked(shared)).isTrue();
+
+    switchOver(source, shared);
+    assertThat(destination.is(RECEIVED, shared, "/srv/mixed-copy").acquire(shared))
+        .isEqualTo(GRANTED);
+    assertThat(ImageProbe.isLocked(shared)).isFalse();
   }
 
   @Test
