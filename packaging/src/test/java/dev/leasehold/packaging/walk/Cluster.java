@@ -30,7 +30,6 @@ final class Cluster implements AutoCloseable {
   /** Where {@link #IMAGES} leads. */
   static final String REAL_IMAGES = SHARE + "/images";
 
-
   /** A directory that each host has for itself. */
   static final String LOCAL = "/srv/local";
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.verdict;
 
-import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.fault.Problem;
@@ -22,6 +21,7 @@ import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
