@@ -138,9 +138,11 @@ record RunSession(
    * waits.
    */
   private boolean isNew() throws Failure {
-    return !options.needsDaemon()
-        && !LeaseDirectories.list(options.directory(), HostPorts.storage())
-            .contains(LeaseDirectory.LOCKSPACE);
+    if (options.directory().origin() == LeaseDirectory.Origin.DAEMON) {
+      return false;
+    }
+    List<String> files = LeaseDirectories.list(options.directory(), HostPorts.storage());
+    return !files.contains(LeaseDirectory.LOCKSPACE) && !options.isOnDevice();
   }
 
   /** Executes the command in place of this process. Returns only if that fails. */
