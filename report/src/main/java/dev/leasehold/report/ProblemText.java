@@ -238,8 +238,9 @@ public final class ProblemText {
           new Words(
               "guest %s writes to the disk behind %s, which can have no lease, because nothing says which storage it is"
                   .formatted(guest, cause),
-              "if no other host reaches that storage, add that path to local_directories in"
-                  + " leasehold.conf, and otherwise give the guest a <lease> element");
+              "define that storage as a <disk> with a path, or give the guest a <lease> element. If"
+                  + " it has a path that no other host reaches, add that to local_directories in"
+                  + " leasehold.conf");
       case HOST_UNPROTECTED ->
           new Words(
               "libvirt on host %s starts guests without leases, even guests that run on other hosts"
