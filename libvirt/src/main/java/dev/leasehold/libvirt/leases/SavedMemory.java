@@ -143,7 +143,7 @@ record SavedMemory(Path file, Instant written, boolean isCertain, Optional<Path>
         // Most arguments name no file.
       }
     }
-    return found;
+    return List.copyOf(found);
   }
 
   /** The guest's file of {@code managedsave}. */
