@@ -23,6 +23,10 @@ final class RecentMembers<T> {
     }
   }
 
+  synchronized void remove(Member member) {
+    values.remove(member);
+  }
+
   synchronized Optional<T> find(Member member) {
     return Optional.ofNullable(values.get(member));
   }

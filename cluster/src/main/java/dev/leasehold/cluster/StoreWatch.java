@@ -52,6 +52,9 @@ public final class StoreWatch {
   /** When each host was last found dead, by the boot-time clock. */
   private final RecentMembers<Long> foundDeadAt = new RecentMembers<>();
 
+  /** When the hosts were last looked at, by the boot-time clock. */
+  private volatile long watchedAt;
+
   private volatile Optional<Long> doubtsUntil = Optional.empty();
 
   /**
@@ -159,6 +162,7 @@ public final class StoreWatch {
       }
       all.put(me.get(), Liveness.ALIVE);
       lastHeartbeat.put(me.get(), clock.wallTime());
+      watchedAt = clock.bootNanos();
       return Optional.of(new MembershipView(me.get(), all));
     } catch (LeaseException e) {
       return Optional.empty(); // The lockspace was left meanwhile.
@@ -192,6 +196,11 @@ public final class StoreWatch {
                 .isPresent();
     if (liveness == Liveness.ALIVE || isNewerThanNoted) {
       lastHeartbeat.put(member, seenAt);
+    } else if (liveness == Liveness.LEFT
+        && begun - heartbeat.age().toNanos() - watchedAt > renewalInterval().toNanos()) {
+      // The release has overwritten renewals that only the engine may have seen, so the noted
+      // heartbeat may not be the last one.
+      lastHeartbeat.remove(member);
     }
     if (liveness.isLive() && manager.outages().isSilent(LOCKSPACE, member)) {
       // A host that had only lost the network would have renewed its lease at once.

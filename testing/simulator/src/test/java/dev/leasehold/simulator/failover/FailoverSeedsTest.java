@@ -102,6 +102,7 @@ class FailoverSeedsTest {
     "6401, a host that has just booted reads the problems that a dead host has published",
     "6546, a start hangs after its run has been recorded",
     "7133, a start fails, and the earlier record cannot be put back",
+    "23, a host shuts down while another one cannot read the records",
     "9781, a renewal lands after its host was found dead",
     "9893, a guest follows its group into the memory of a guest that may go to no other host"
   })
