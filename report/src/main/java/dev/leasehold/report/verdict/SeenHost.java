@@ -381,16 +381,14 @@ public record SeenHost(
     String off =
         "make sure that host "
             + Printable.line(name())
-            + " is off (if it has no watchdog, its disks stay taken until \"leasehold fenced "
-            + Printable.line(ShellWord.ofHost(name(), hostId))
-            + "\")"
+            + " is off"
             + (start.isEmpty() ? "" : ", then " + start);
-    return successor(hosts).isEmpty()
-        ? off
-        : "if that is the same host, "
-            + (start.isEmpty() ? "nothing is to be done" : start)
-            + "; else "
-            + off;
+    String fencing = ". If it has no watchdog, its disks stay taken until: leasehold fenced ";
+    if (successor(hosts).isEmpty()) {
+      return off + fencing + ShellWord.ofHost(name(), hostId);
+    }
+    return "if that is the same host, %s; else %s%s%s"
+        .formatted(start.isEmpty() ? "nothing is to be done" : start, off, fencing, hostId);
   }
 
   /**

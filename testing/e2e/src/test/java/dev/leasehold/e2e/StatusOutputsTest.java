@@ -206,11 +206,12 @@ class StatusOutputsTest {
       assertThat(all.assertAllShow(dead, 2, true))
           .startsWith("GUESTS DOWN: " + dead)
           .endsWith(
-              "; make sure that host kvm1 is off (if it has no watchdog, its disks stay taken until"
-                  + " \"leasehold fenced kvm1\"), then start it on another host");
+              "; make sure that host kvm1 is off, then start it on another host. If it has no"
+                  + " watchdog, its disks stay taken until: leasehold fenced kvm1");
       assertThat(all.ask("why web1", "down").expect(1).out())
           .containsPattern("the host is down; its disks are free since " + CLOCK)
-          .endsWith(" fenced kvm1\"), then start it on a host where it is defined\n");
+          .contains(" is off, then start it on a host where it is defined. If it has no watchdog")
+          .endsWith(" leasehold fenced kvm1\n");
       assertThat(all.served("metrics")).contains("leasehold_host_missing{host=\"kvm1\",");
 
       Sandbox rebooted = box.otherMachine("three");
@@ -235,7 +236,9 @@ class StatusOutputsTest {
           .singleElement()
           .satisfies(host -> assertThat(host.get("own")).isEqualTo(true));
 
-      // So it is done.
+      // The former host id had no watchdog, so it must be fenced first.
+      assertThat(two.start("web1", two.process(), disk)).endsWith("leasehold fenced kvm1");
+      machine.start("fenced", "kvm1", "--yes", "--lease-dir", box.leases().toString()).expect(0);
       assertThat(two.start("web1", two.process(), disk)).isEmpty();
       assertThat(all.assertAllShow("protected: guest web1", 0, true))
           .isEqualTo("protected: guest web1");
