@@ -73,9 +73,10 @@ class RunOptionsTest {
         .isEqualTo(options(60, "--wait", "5m").maxWait())
         .isEqualTo(Duration.ofMinutes(5));
     assertThat(options(60, "--wait", "2d").maxWait()).isEqualTo(Duration.ofDays(2));
+    assertThat(options(60, "--wait", "1.5 m").maxWait()).isEqualTo(Duration.ofSeconds(90));
     assertThat(options(60, "--wait", "0s").maxWait()).isZero();
     assertThat(options(60, "--io-timeout", "1m").ioTimeout()).isEqualTo(60);
-    for (String wrong : List.of("5x", "m", "-5", "1.5m", "", "5 m", "99999d")) {
+    for (String wrong : List.of("5x", "m", "-5", "1.5s", "1.500m", "", "99999d")) {
       assertThatThrownBy(() -> options(60, "--wait", wrong))
           .as(wrong)
           .isInstanceOf(UsageException.class);

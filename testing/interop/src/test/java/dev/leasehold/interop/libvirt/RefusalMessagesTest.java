@@ -101,6 +101,8 @@ class RefusalMessagesTest {
   @Test
   @Order(2)
   void aLeaseDirectoryThatCannotBeWritten() throws IOException {
+    // A host changes its lease directory only when the others have left the old one.
+    lab.run("stop-svc", "b", "virtlockd").succeeded();
     sh("mkdir /run/empty && mount --bind /run/empty /run/empty");
     sh("mount -o remount,bind,ro /run/empty");
     configure("a", "disk_lease_dir = '/run/empty'");

@@ -33,15 +33,14 @@ class RemediesTest {
     }
   }
 
+  /** The guest's record refuses the start before the leases do, and knows the remedy. */
   private void aRunningGuestIsDefinedElsewhereThroughALink() {
     String disk = lab.disk("linked.raw");
     lab.sh("b", "ln -s %s /run/linked.raw".formatted(disk));
     define("b", lab.sh("a", "virsh dumpxml --inactive linked").replace(disk, "/run/linked.raw"));
 
     String refusal = lab.start("b", "linked").failed().output();
-    assertThat(refusal)
-        .contains(InUse.byGuest("linked"), "is the same disk as " + disk)
-        .doesNotContain("--forget");
+    assertThat(refusal).contains("is the same as " + disk).doesNotContain("--forget");
     assertThat(type("b", "leasehold guests linked --forget").failed().output())
         .contains("it runs on host laba");
     assertThat(type("b", "leasehold guests linked --firmware local").failed().output())
@@ -51,10 +50,10 @@ class RemediesTest {
 
     String xml = lab.sh("b", "virsh dumpxml linked");
     define("b", xml.replace(">linked<", ">other<").replaceFirst("<uuid>.*</uuid>", ""));
-    assertThat(lab.start("b", "other").failed().output()).contains("is the same disk as " + disk);
+    assertThat(lab.start("b", "other").failed().output()).contains("is the same as " + disk);
     assertThat(type("b", "leasehold why other").failed().output()).contains("linked");
 
-    type("b", "leasehold guests linked --xml | virsh define /dev/stdin").succeeded();
+    type("b", command(refusal, "leasehold guests linked --xml [|] virsh define \\S+")).succeeded();
     assertThat(lab.start("b", "linked").failed().output()).contains(InUse.byGuest("linked"));
     assertThat(cluster.processes("linked")).containsExactly("a");
   }
