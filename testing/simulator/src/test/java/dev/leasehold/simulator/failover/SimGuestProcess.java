@@ -159,7 +159,7 @@ record SimGuestProcess(
         history.definition(),
         qemu.definition().memory(),
         disks(),
-        none,
+        guest.has(Vm.Trait.UNLEASED_DISK) ? List.of("/run/vhost.sock") : none,
         none,
         none,
         List.of(),

@@ -82,6 +82,7 @@ final class Vm {
   /** How a guest differs from the usual one. */
   enum Trait {
     LOCAL_DISK,
+    UNLEASED_DISK,
     UNMIGRATABLE,
     /** The guest's display has the port 5900. */
     FIXED_PORT,
