@@ -37,7 +37,7 @@ record DiskNames(Identity identity, boolean create) {
 
   private static final String SHARED =
       "\n"
-          + "In a directory that hosts share, a lease is named after the path of its disk, so a"
+          + "Some hosts know a disk only by its path, as those with sanlock do, so a"
           + " host that uses another path could write to the disk, too.\n";
 
   /** Returns the disk to which an absolute path leads. */
