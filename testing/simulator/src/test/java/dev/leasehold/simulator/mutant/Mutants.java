@@ -238,7 +238,21 @@ final class Mutants {
             .causing("too-often"),
         Mutant.of("guests: a host without a watchdog counts as fenced")
             .patch("ha", "placement.Veto", "!record.run().watchdog() && !loss.isHostOff()", "false")
+            // Without this second change, the leases would still refuse the restart.
+            .patch(
+                "lease",
+                "OwnerLiveness",
+                "env.timing().published().fencingOf(owner, delta)",
+                "Fencing.WATCHDOG")
             .inScenario("fencing/a-host-without-a-watchdog-freezes.txt")
+            .causing("runs-twice"),
+        Mutant.of("guests: the leases of a host without a watchdog expire")
+            .patch(
+                "lease",
+                "OwnerLiveness",
+                "env.timing().published().fencingOf(owner, delta)",
+                "Fencing.WATCHDOG")
+            .inScenario("fencing/a-start-by-hand-waits-for-the-fencing.txt")
             .causing("runs-twice"),
         Mutant.of("guests: a start does not wait for the last host's firmware state")
             .patch("ha", "rules.FirmwareRules", "!last.isFinal() && mayBeRecorded", "false")
