@@ -238,7 +238,7 @@ class StatusOutputsTest {
 
       // The former host id had no watchdog, so it must be fenced first.
       assertThat(two.start("web1", two.process(), disk)).endsWith("leasehold fenced kvm1");
-      machine.start("fenced", "kvm1", "--yes", "--lease-dir", box.leases().toString()).expect(0);
+      machine.start("fenced", "1", "--yes", "--lease-dir", box.leases().toString()).expect(0);
       assertThat(two.start("web1", two.process(), disk)).isEmpty();
       assertThat(all.assertAllShow("protected: guest web1", 0, true))
           .isEqualTo("protected: guest web1");
