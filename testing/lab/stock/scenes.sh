@@ -125,9 +125,9 @@ scene_two_paths() { # Two guests that name one image by two paths start at the s
     mount -o $(fstab_line | cut -d ' ' -f 4),nosharecache nas:/srv/share/images /mnt/other"
   for path in /mnt/share//images/1.raw /srv/link/2.raw /mnt/share/images/hard-link.raw /mnt/other/4.raw; do
     n=$((n + 1))
-    create_twin kvm1 twin$n-a /mnt/share/images/$n.raw &
+    { create_twin kvm1 twin$n-a /mnt/share/images/$n.raw || true; } &
     create_twin kvm2 twin$n-b $path || true
-    wait $! || true
+    wait $!
     [ "$(count_twins)" = 1 ] || fail "$(count_twins) guests run on $n.raw and $path"
     end_twins
   done
