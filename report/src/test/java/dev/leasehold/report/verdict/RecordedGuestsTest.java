@@ -96,7 +96,9 @@ class RecordedGuestsTest {
     guest("moved", GuestState.RUNNING, "kvm2", "");
     assertThat(status(kvm1(Liveness.DEAD, 200), "moved", "plain"))
         .startsWith("GUESTS DOWN: host kvm1 is down; the disks of guest plain are free since ")
-        .endsWith("then start it on another host\n");
+        .endsWith(
+            "then start it on another host. If it has no watchdog, its disks stay taken until:"
+                + " leasehold fenced kvm1\n");
   }
 
   @Test
