@@ -129,7 +129,9 @@ class StatusPageTest {
         .containsPattern("the disks of guest app are free at " + CLOCK);
     browser.until(FIRST, "host kvm3.example is down");
     assertThat(browser.value("document.querySelector('#incidents .remedy').innerText"))
-        .endsWith("start it on another host");
+        .endsWith(
+            "start it on another host. If it has no watchdog, its disks stay taken until: leasehold"
+                + " fenced kvm3.example");
     assertThat(browser.value(HOSTS)).startsWith("kvm3.example down");
     assertThat(metrics())
         .contains("leasehold_host_missing{host=\"kvm3.example\",lockspace=", "\"dead\"} 1.0\n")
