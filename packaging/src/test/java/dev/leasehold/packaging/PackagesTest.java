@@ -54,6 +54,7 @@ class PackagesTest {
           "/usr/lib/leasehold/retry-mounts",
           "/usr/lib/systemd/system/leasehold-mounts.service",
           "/usr/lib/systemd/system/leasehold-watchdog@.service",
+          "/usr/lib/systemd/system/wdmd.service.d/50-leasehold-wdmd.conf",
           "/usr/lib/systemd/system.conf.d/50-leasehold.conf",
           "/usr/lib/systemd/sleep.conf.d/50-leasehold-no-sleep.conf",
           "/usr/lib/modprobe.d/leasehold-nfs.conf",
@@ -325,7 +326,7 @@ class PackagesTest {
     Path units = ROOT.resolve("usr/lib/systemd/system");
     Path copies = Files.createTempDirectory(Tool.TARGET, "units-");
     try (Stream<Path> all = Files.list(units)) {
-      for (Path unit : all.toList()) {
+      for (Path unit : all.filter(Files::isRegularFile).toList()) {
         // The programs are not installed on the machine that builds.
         String text =
             Files.readString(unit)

@@ -46,6 +46,7 @@ public final class HostWatchdog implements Watchdog {
   private final WatchdogSettings settings;
   private final RecoveryPlan recovered;
   private final Listener listener;
+  private final ArmedMarker marker;
   private final List<LockspaceDeadline> deadlines = new CopyOnWriteArrayList<>();
   private final Tasks.Signal changed;
   private final Tasks.Signal roundEnded;
@@ -117,6 +118,7 @@ public final class HostWatchdog implements Watchdog {
     this.ports = ports;
     this.settings = settings;
     this.listener = listener;
+    this.marker = new ArmedMarker(ports);
     this.changed = ports.tasks().newSignal();
     this.roundEnded = ports.tasks().newSignal();
     this.recovered =
@@ -230,6 +232,7 @@ public final class HostWatchdog implements Watchdog {
       running = Optional.empty(); // wdmd has taken the device.
     }
     note(device, running, orders.fireTimeout());
+    marker.update(running.isPresent() && !orders.deadlines().isEmpty());
     if (usesWdmd) {
       all.forEach(it -> it.repairAt(ports.wdmd(), orders.fireTimeout()));
     }

@@ -7,6 +7,9 @@ import dev.leasehold.daemon.watchdog.WatchdogSettings;
 import dev.leasehold.linux.watchdog.KernelWatchdogs;
 import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.host.SimProcess;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
@@ -109,6 +112,11 @@ public final class WatchdogScript {
       case "freeze guard" -> host.guard.ifPresent(it -> it.isFrozen = true);
       case "thaw guard" -> host.guard.ifPresent(it -> it.isFrozen = false);
       case "start wdmd" -> host.wdmd.start(host.chips.getFirst());
+      case "start wdmd.service" -> {
+        if (!host.runDirectory.containsKey(conditionOfWdmd())) {
+          host.wdmd.start(host.chips.getFirst());
+        }
+      }
       case "lose connections" -> {
         host.wdmd.closeRest();
         host.resetJustifiedUntil = Long.MAX_VALUE;
@@ -132,6 +140,24 @@ public final class WatchdogScript {
               host.journal.length(),
               host.journal.toString().replaceAll(" (DEVICE|WDMD)\n", " NONE\n"));
       default -> throw new IllegalArgumentException(command);
+    }
+  }
+
+  /** Returns the file in the run directory for which the package's drop-in skips wdmd. */
+  private static String conditionOfWdmd() {
+    String prefix = "ConditionPathExists=!/run/sanlock/";
+    Path dropIn =
+        Path.of(
+            System.getProperty("leasehold.root"),
+            "packaging/src/main/files/systemd/50-leasehold-wdmd.conf");
+    try {
+      return Files.readAllLines(dropIn).stream()
+          .filter(line -> line.startsWith(prefix))
+          .map(line -> line.substring(prefix.length()))
+          .findAny()
+          .orElseThrow();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 
