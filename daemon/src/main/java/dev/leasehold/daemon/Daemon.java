@@ -34,6 +34,7 @@ import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.daemon.systemd.KeptSockets;
 import dev.leasehold.daemon.systemd.KeptWdmd;
 import dev.leasehold.daemon.systemd.OutageFiles;
+import dev.leasehold.daemon.systemd.RuntimeWatchdog;
 import dev.leasehold.daemon.watchdog.HostWatchdog;
 import dev.leasehold.daemon.watchdog.WatchdogPorts;
 import dev.leasehold.engine.LeaseManager;
@@ -48,6 +49,7 @@ import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.ServiceManager;
 import dev.leasehold.linux.Signals;
+import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.InheritedDescriptors;
 import dev.leasehold.linux.socket.UnixSockets;
@@ -239,6 +241,12 @@ final class Daemon {
             guard,
             new KeptWdmd(kept),
             KernelWatchdogs.HOST,
+            new RuntimeWatchdog(
+                    SystemProgram.within(10),
+                    KernelWatchdogs.HOST,
+                    ports.clock()::monotonicSeconds,
+                    query -> ports.tasks().start("systemd's watchdog", query))
+                ::wants,
             JournalFile.recordsIn(run),
             ports.clock(),
             ports.tasks(),

@@ -343,6 +343,12 @@ public final class HostWatchdog implements Watchdog {
 
   private Optional<String> gapOf(DeviceState device, Orders orders) {
     if (device.path().isPresent()) {
+      // The guard closes the device to let it fire, and systemd would then open and feed it.
+      if (ports.isWantedBySystemd().test(device.path().get())) {
+        return Optional.of(
+            "systemd waits for %s, and would feed it when a reset is due (\"leasehold check\" has the remedy)"
+                .formatted(device.path().get()));
+      }
       boolean isInTime =
           device.fireTimeout() > 0
               && device.fireTimeout() <= Math.max(fireTimeout, orders.fireTimeout());

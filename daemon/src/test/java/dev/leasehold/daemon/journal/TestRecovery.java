@@ -55,6 +55,7 @@ public final class TestRecovery {
             guard,
             new IdleWdmd(),
             new KernelWatchdogs(run),
+            _ -> false,
             JournalFile.recordsIn(run),
             ports.clock(),
             ports.tasks(),

@@ -19,7 +19,8 @@ class WatchdogNoteTest {
   @Test
   void aDamagedNoteGivesNoTimeoutThatTheEngineWouldRefuse() throws IOException {
     WatchdogPorts ports =
-        new WatchdogPorts(null, null, null, JournalFile.recordsIn(directory), null, null, _ -> {});
+        new WatchdogPorts(
+            null, null, null, null, JournalFile.recordsIn(directory), null, null, _ -> {});
     Path file = directory.resolve("leasehold.watchdog");
     WatchdogNote note = new WatchdogNote(15, 60, Optional.of("/dev/watchdog1"));
     note.write(ports);

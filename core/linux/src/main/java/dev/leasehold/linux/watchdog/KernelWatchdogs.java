@@ -142,6 +142,11 @@ public record KernelWatchdogs(Path root) implements WatchdogDevices {
     }
   }
 
+  /** Whether two paths name one watchdog. */
+  public boolean isSameDevice(String one, String other) {
+    return sysfs(one).equals(sysfs(other));
+  }
+
   /** Whether a path leads to a character device. */
   public boolean isDevice(String path) {
     try {

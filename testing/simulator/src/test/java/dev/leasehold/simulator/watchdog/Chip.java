@@ -24,6 +24,9 @@ final class Chip {
   /** Only for wdmd: the guard's halving of the timeout lies below this model. */
   boolean countsTwice;
 
+  /** Only what systemd says: its open of the device is not modelled. */
+  boolean isWantedBySystemd;
+
   int minTimeout = 1;
   int failures;
   Optional<String> defect = Optional.empty();

@@ -125,6 +125,8 @@ public final class WatchdogScript {
         host.wdmd.addDeadClient();
         host.resetJustifiedUntil = Long.MAX_VALUE;
       }
+      case "set RuntimeWatchdogSec" -> host.chips.getFirst().isWantedBySystemd = true;
+      case "unset RuntimeWatchdogSec" -> host.chips.getFirst().isWantedBySystemd = false;
       case "fill journal" -> host.isJournalFull = true;
       case "disturb device" -> host.chips.getFirst().failures = 3;
       case "give up a shutdown" -> {
