@@ -5,7 +5,6 @@ import dev.leasehold.daemon.watchdog.WdmdLink;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
 import dev.leasehold.linux.watchdog.KernelWatchdogs;
-import dev.leasehold.linux.watchdog.WatchdogUsers;
 import dev.leasehold.linux.watchdog.Wdmd;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
@@ -18,8 +17,8 @@ import java.util.OptionalLong;
 public final class KeptWdmd implements WdmdLink {
   private final KeptSockets kept;
 
-  /** Remembered, because wdmd closes its device when a reset is due. */
-  private volatile Optional<String> device = Optional.empty();
+  /** Remembered, because finding it may take a search of all processes. */
+  private volatile Optional<String> lateDevice = Optional.empty();
 
   /** Creates the link, which connects to wdmd only when it is used. */
   public KeptWdmd(KeptSockets kept) {
@@ -61,22 +60,12 @@ public final class KeptWdmd implements WdmdLink {
 
   @Override
   public Optional<String> lateDevice(int fireTimeout) {
-    return device.filter(path -> KernelWatchdogs.HOST.needsHalvedTimeout(path, fireTimeout));
-  }
-
-  /** Searches the processes only on a host that has a chip which may fire late. */
-  private void findDevice(int fireTimeout) {
-    KernelWatchdogs devices = KernelWatchdogs.HOST;
-    if (device.isEmpty()
-        && devices.candidates(KernelWatchdogs.FIRST).stream()
-            .anyMatch(path -> devices.needsHalvedTimeout(path, fireTimeout))) {
-      device = WatchdogUsers.of(devices.root()).deviceOfWdmd();
-    }
+    return lateDevice.filter(path -> KernelWatchdogs.HOST.needsHalvedTimeout(path, fireTimeout));
   }
 
   @Override
   public Optional<Watchdog.Test> inherit(String test, int fireTimeout) {
-    findDevice(fireTimeout);
+    lateDevice = KernelWatchdogs.HOST.lateDeviceOfWdmd(fireTimeout);
     return kept.takeTest(test)
         .map(found ->
             client(fireTimeout).inherited(found.connection(), test, /* kept= */ found.name()));
@@ -85,7 +74,7 @@ public final class KeptWdmd implements WdmdLink {
   @Override
   public Watchdog.Test open(String test, int fireTimeout) throws WatchdogException {
     Watchdog.Test opened = client(fireTimeout).open(test);
-    findDevice(fireTimeout);
+    lateDevice = KernelWatchdogs.HOST.lateDeviceOfWdmd(fireTimeout);
     return opened;
   }
 

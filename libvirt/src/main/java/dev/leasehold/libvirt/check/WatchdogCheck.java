@@ -42,7 +42,7 @@ final class WatchdogCheck {
     String path = config.watchdogDevice();
     KernelWatchdogs devices = new KernelWatchdogs(host.root());
     if (wdmd) {
-      return ofWdmd(devices, WatchdogUsers.of(host.root()).deviceOfWdmd().orElse(path), config);
+      return ofWdmd(devices, config);
     }
     List<String> candidates = devices.candidates(path);
     boolean device = !candidates.isEmpty();
@@ -89,18 +89,21 @@ final class WatchdogCheck {
         ProblemKind.NO_WATCHDOG, String.join("; ", faults) + WITHOUT, LOAD_SOFTDOG);
   }
 
-  private static CheckResult ofWdmd(KernelWatchdogs devices, String path, LeaseholdConfig config) {
-    WatchdogFacts facts = devices.facts(path);
-    if (devices.needsHalvedTimeout(path, config.watchdogFireTimeout())) {
+  private static CheckResult ofWdmd(KernelWatchdogs devices, LeaseholdConfig config) {
+    Optional<String> late = devices.lateDeviceOfWdmd(config.watchdogFireTimeout());
+    if (late.isPresent()) {
       return Topic.WATCHDOG.unsafe(
           ProblemKind.NO_WATCHDOG,
           "wdmd runs, but the watchdog %s (%s) may reset this host only after twice its timeout"
-                  .formatted(path, facts.identity())
+                  .formatted(late.get(), devices.facts(late.get()).identity())
               + WITHOUT,
           "give wdmd another device with its option -w, or do without wdmd: set watchdog ="
               + " \"auto\", run \"systemctl mask wdmd\", and drain and reboot this host");
     }
-    return facts.stoppable() ? Topic.WATCHDOG.ok("wdmd runs") : unstoppable(path, config);
+    String path = WatchdogUsers.of(devices.root()).deviceOfWdmd().orElse(config.watchdogDevice());
+    return devices.facts(path).stoppable()
+        ? Topic.WATCHDOG.ok("wdmd runs")
+        : unstoppable(path, config);
   }
 
   private static CheckResult unstoppable(String path, LeaseholdConfig config) {

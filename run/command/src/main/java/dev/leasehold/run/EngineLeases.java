@@ -43,6 +43,7 @@ final class EngineLeases implements RunLeases {
     this.engine =
         OwnEngine.start(
             run.options(),
+            watchdog.fireTimeout(),
             run.options().grace(),
             unpublishedFire,
             watchdog,

@@ -44,7 +44,14 @@ record EngineSource(OwnEngine engine) implements LeaseSource {
     int grace = ProcessLease.graceSeconds(options);
     OwnEngine engine =
         OwnEngine.start(
-            options, grace, unpublishedFire, new NoWatchdog(), terminal, entry, new Interruption());
+            options,
+            options.watchdogFire(),
+            grace,
+            unpublishedFire,
+            new NoWatchdog(),
+            terminal,
+            entry,
+            new Interruption());
     EngineSource source = new EngineSource(engine);
     boolean joined = false;
     try {

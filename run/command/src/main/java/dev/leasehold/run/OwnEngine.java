@@ -45,11 +45,13 @@ record OwnEngine(
   /**
    * Starts the engine, without waiting for the storage.
    *
+   * @param fireTimeout the watchdog timeout in seconds that the engine obeys and publishes
    * @param grace the seconds from a loss of the leases until the engine kills their holders
    * @param unpublishedFire see {@link WatchdogFire#outsideTheCluster}
    */
   static OwnEngine start(
       RunOptions options,
+      int fireTimeout,
       int grace,
       int unpublishedFire,
       Watchdog watchdog,
@@ -60,7 +62,7 @@ record OwnEngine(
         EngineConfig.of(Name.ofOwner(entry.run().owner()))
             .withNodeName(HostName.current())
             .withIoTimeout(options.ioTimeout())
-            .withWatchdog(options.watchdogFire(), grace)
+            .withWatchdog(fireTimeout, grace)
             .with(Setting.UNPUBLISHED_FIRE_TIMEOUT, unpublishedFire);
     LeaseManager manager = HostPorts.engine(config, watchdog);
     RunPublisher publisher =
@@ -85,7 +87,8 @@ record OwnEngine(
       throw new Failure(
           ExitCode.JOIN_FAILED,
           "other hosts cannot be told to wait for this host's watchdog_fire_timeout of %d s\n%s"
-              .formatted(options.watchdogFire(), Printable.line(e.message())),
+              .formatted(
+                  manager.config().get(Setting.WATCHDOG_FIRE_TIMEOUT), Printable.line(e.message())),
           e);
     }
     entry.change(record -> record.in(Phase.ACQUIRING));

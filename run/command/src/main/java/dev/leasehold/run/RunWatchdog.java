@@ -6,6 +6,7 @@ import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.linux.NoWatchdog;
 import dev.leasehold.linux.OwnName;
 import dev.leasehold.linux.socket.UnixSockets;
+import dev.leasehold.linux.watchdog.KernelWatchdogs;
 import dev.leasehold.linux.watchdog.Wdmd;
 import dev.leasehold.run.local.RunRecord.Peer;
 import java.nio.file.Files;
@@ -17,9 +18,10 @@ import java.util.Optional;
  * write. It is one wdmd test for the whole run. The connection is opened first, so that the guard
  * can inherit it and disarm the test if this process is killed. Thread-safe.
  *
+ * @param fireTimeout the watchdog timeout in seconds for which other hosts must wait
  * @param remark one line that tells the user at the start whether there is a watchdog
  */
-record RunWatchdog(Watchdog watchdog, Optional<Wdmd.Connected> test, String remark)
+record RunWatchdog(Watchdog watchdog, Optional<Wdmd.Connected> test, int fireTimeout, String remark)
     implements Watchdog, KeptConnection, AutoCloseable {
   /** The environment variable with which tests name another socket of wdmd. */
   private static final String OTHER_SOCKET = "LEASEHOLD_WDMD_SOCKET";
@@ -30,6 +32,9 @@ record RunWatchdog(Watchdog watchdog, Optional<Wdmd.Connected> test, String rema
    */
   private static final int MIN_IO_TIMEOUT = 3;
 
+  /** The longest timeout, in seconds, that the engine takes and a host record can publish. */
+  private static final int MAX_FIRE_TIMEOUT = 3600;
+
   static final String WHAT_MAY_HAPPEN =
       ": if this host loses its storage, a write that is already on its way may land after another"
           + " host took the disk over";
@@ -38,17 +43,34 @@ record RunWatchdog(Watchdog watchdog, Optional<Wdmd.Connected> test, String rema
   static RunWatchdog of(RunOptions options) throws Failure {
     Optional<String> against = against(options);
     if (against.isPresent()) {
-      return without(against.get());
+      return without(options, against.get());
     }
     Wdmd wdmd = new Wdmd(new UnixSockets(), socket(), options.watchdogFire());
     try {
-      return new RunWatchdog(
-          wdmd,
-          Optional.of(wdmd.open("leasehold_" + OwnName.ofRun())),
-          "wdmd resets this host if the leases are lost and the command could still write");
+      return with(wdmd, wdmd.open("leasehold_" + OwnName.ofRun()), options.watchdogFire());
     } catch (WatchdogException e) {
-      return without(String.valueOf(e.getMessage()));
+      return without(options, String.valueOf(e.getMessage()));
     }
+  }
+
+  /**
+   * A run cannot publish that it has no watchdog, as a daemon does for a device that may fire late.
+   * It publishes the time that the device may take instead.
+   */
+  private static RunWatchdog with(Wdmd wdmd, Wdmd.Connected test, int fireTimeout) {
+    String remark =
+        "wdmd resets this host if the leases are lost and the command could still write";
+    Optional<String> late = KernelWatchdogs.HOST.lateDeviceOfWdmd(fireTimeout);
+    if (late.isEmpty()) {
+      return new RunWatchdog(wdmd, Optional.of(test), fireTimeout, remark);
+    }
+    int doubled = Math.min(2 * fireTimeout, MAX_FIRE_TIMEOUT);
+    return new RunWatchdog(
+        wdmd,
+        Optional.of(test),
+        doubled,
+        "%s. %s may take %d s for that, and other hosts wait that long, unless they run sanlock"
+            .formatted(remark, late.get(), doubled));
   }
 
   private static Optional<String> against(RunOptions options) throws Failure {
@@ -74,9 +96,12 @@ record RunWatchdog(Watchdog watchdog, Optional<Wdmd.Connected> test, String rema
     return Optional.ofNullable(System.getenv(OTHER_SOCKET)).map(Path::of).orElse(Wdmd.SOCKET);
   }
 
-  private static RunWatchdog without(String why) {
+  private static RunWatchdog without(RunOptions options, String why) {
     return new RunWatchdog(
-        new NoWatchdog(), Optional.empty(), "no watchdog (" + why + ")" + WHAT_MAY_HAPPEN);
+        new NoWatchdog(),
+        Optional.empty(),
+        options.watchdogFire(),
+        "no watchdog (" + why + ")" + WHAT_MAY_HAPPEN);
   }
 
   @Override

@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.e2e;
 
+import static org.assertj.core.api.Assertions.as;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.InstanceOfAssertFactories.PATH;
 
+import dev.leasehold.testkit.NeedsRoot;
 import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -57,6 +62,39 @@ class RunWatchdogTest {
       String[] status = {"status", "--no-wait", "--lease-dir", box.leases().toString()};
       assertThat(box.start(status).expect(0).out())
           .contains("own watchdog     wdmd, for the run of \"leasehold run\" on this host\n");
+      run.signal("TERM");
+      run.expect(143);
+      awaitHangUp(wdmd);
+      assertThat(wdmd.resets()).isZero();
+    }
+  }
+
+  @Test
+  @NeedsRoot
+  void othersAreToldToWaitForAChipThatCountsTwice() throws Exception {
+    try (Sandbox box = Sandbox.create(IO_TIMEOUT);
+        FakeWdmd wdmd = new FakeWdmd(box.directory().resolve("wdmd"))) {
+      Path classes = box.directory().resolve("class");
+      Path chip = Files.createDirectories(classes.resolve("watchdog/watchdog0"));
+      Files.writeString(chip.resolve("identity"), "iTCO_wdt\n");
+      Files.writeString(chip.resolve("state"), "active\n");
+      Files.writeString(chip.resolve("timeout"), "60\n");
+      String mount = "mount --bind " + classes + " /sys/class && exec \"$@\"";
+      String socket = "LEASEHOLD_WDMD_SOCKET=" + wdmd.socket();
+      List<String> line = new ArrayList<>(List.of("run", "--lease-dir", "" + box.leases()));
+      line.addAll(List.of("--io-timeout", "" + IO_TIMEOUT, "--disk", "" + box.disk("a.img")));
+      line.addAll(List.of("--", "sh", "-c", "echo started; exec sleep 300"));
+      Cli run =
+          box.start(List.of("unshare", "-m", "sh", "-c", mount, "sh", "env", socket), line)
+              .awaitOut("started");
+      awaitArmed(wdmd);
+      assertThat(run.err()).contains("/dev/watchdog may take 120 s for that");
+      try (Stream<Path> files = Files.walk(box.leases())) {
+        assertThat(files.filter(it -> it.getFileName().toString().matches("host-\\d+")))
+            .singleElement(as(PATH))
+            .content()
+            .containsPattern("fire_timeout\\W+120\\b");
+      }
       run.signal("TERM");
       run.expect(143);
       awaitHangUp(wdmd);

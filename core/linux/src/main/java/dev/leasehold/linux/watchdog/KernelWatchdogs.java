@@ -101,6 +101,31 @@ public record KernelWatchdogs(Path root) implements WatchdogDevices {
   }
 
   /**
+   * Returns wdmd's device if it {@linkplain #needsHalvedTimeout may fire late}. Only root sees
+   * which device wdmd has, and wdmd closes it when a reset is due. While it is not seen, every chip
+   * that runs counts as wdmd's.
+   *
+   * @param fireTimeout the seconds after the last ping within which the host must be reset
+   */
+  public Optional<String> lateDeviceOfWdmd(int fireTimeout) {
+    List<String> late =
+        IntStream.range(0, MAX_DEVICES)
+            .mapToObj(number -> number == 0 ? FIRST : FIRST + number)
+            .filter(path -> needsHalvedTimeout(path, fireTimeout))
+            .toList();
+    if (late.isEmpty()) {
+      return Optional.empty(); // This spares the search of all processes.
+    }
+    Optional<String> seen = WatchdogUsers.of(root).deviceOfWdmd();
+    if (seen.isPresent()) {
+      return seen.filter(late::contains);
+    }
+    return late.stream()
+        .filter(path -> facts(path).timer() != WatchdogFacts.Timer.STOPPED)
+        .findFirst();
+  }
+
+  /**
    * Judges a device by its range of timeouts. A device with {@code nowayout} cannot be tried
    * instead, because nobody could stop it again.
    */
