@@ -87,8 +87,8 @@ public enum Veto {
           new FailoverObstacle(
               "it would need manual fencing, because %s has no watchdog"
                   .formatted(record.run().host()),
-              "load a watchdog driver on that host (modprobe softdog), or set fence_command in"
-                  + " leasehold.conf.private");
+              "give that host a watchdog (\"leasehold check\" there says how), or set"
+                  + " fence_command in leasehold.conf.private");
       case TOO_OFTEN ->
           new FailoverObstacle(
               "it was restarted %d times within an hour".formatted(GuestRecord.MAX_RESTARTS), "");
