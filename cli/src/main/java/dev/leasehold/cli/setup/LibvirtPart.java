@@ -16,6 +16,7 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.libvirt.RunningGuest;
@@ -27,6 +28,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** Plans what every host gets: the daemon, and a libvirt that asks it for the leases of disks. */
 record LibvirtPart(HostPrograms programs) {
@@ -183,7 +185,7 @@ record LibvirtPart(HostPrograms programs) {
       plan.step("libvirt asks for leases (" + MANAGER.file() + ")", _ -> MANAGER.set(LOCKD));
     }
     if (!served || !asked || Doctor.isLibvirtOutdated(host)) {
-      plan.step("libvirt is restarted; guests keep running", _ -> restartLibvirt());
+      plan.step("libvirt is restarted; guests keep running", _ -> restartAndVerifyLibvirt());
     }
     // The daemon gives these leases by itself, so the steps have no work of their own.
     withoutLeases()
@@ -253,6 +255,42 @@ record LibvirtPart(HostPrograms programs) {
    */
   private void restartLibvirt() throws Failure {
     programs.runOrFail("systemctl", "try-restart", "virtqemu[d].service", "libvirt[d].service");
+  }
+
+  /**
+   * Restarts libvirt, and fails with libvirt's own error if one of its drivers does not start. The
+   * restart succeeds even then, because libvirt notifies systemd before it reads qemu.conf
+   * (docs/spec/libvirt-sanlock.md).
+   */
+  void restartAndVerifyLibvirt() throws Failure {
+    Optional<String> unit =
+        Stream.of("virtqemud", "libvirtd")
+            .filter(it -> programs.succeeds("systemctl", "--quiet", "is-active", it))
+            .findFirst();
+    long since = HostPorts.clock().wallTime().getEpochSecond();
+    restartLibvirt();
+    // A connection waits for the drivers. A libvirt that is only slow, or wants a password, has
+    // logged no failure.
+    if (unit.isEmpty()
+        || programs.succeeds("timeout", "30", "virsh", "-c", "qemu:///system", "uri")) {
+      return;
+    }
+    boolean _ = programs.succeeds("journalctl", "--sync");
+    Optional<String> error =
+        programs
+            .run("journalctl", "--output=cat", "--since=@" + since, "--unit=" + unit.get())
+            .out()
+            .lines()
+            .filter(line -> line.contains(" state driver failed: "))
+            .findFirst();
+    if (error.isPresent()) {
+      throw wrong(
+          """
+          libvirt has not come back after its restart; its guests keep running. It says: %s
+          Fix that, run "systemctl restart %s", and run this again.\
+          """
+              .formatted(Printable.line(error.get()), unit.get()));
+    }
   }
 
   /** Asks systemctl about the daemon's unit, e.g. {@code is-active}. */
