@@ -5,22 +5,17 @@ import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.ImageHeader;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainXml;
 import dev.leasehold.libvirt.domain.DomainXml.Chain;
 import dev.leasehold.libvirt.domain.DomainXml.Image;
 import dev.leasehold.libvirt.domain.TrustedDefinitions.Vetted;
-import dev.leasehold.linux.OpenDirectory;
-import dev.leasehold.linux.Target;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.Channels;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -28,7 +23,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -40,38 +34,6 @@ import java.util.stream.Stream;
  * <p>The methods block for as long as the storage of the images does.
  */
 public final class BackingFiles {
-  /** The offset of the version in a qcow2 header, by QEMU's specification of that format. */
-  private static final int VERSION = 4;
-
-  private static final int MAGIC = 0x514649fb;
-
-  /**
-   * The offset of the header field that says where the backing file's name is. The next field has
-   * the length of that name.
-   */
-  private static final int BACKING_NAME = 8;
-
-  private static final int MAX_CHAIN = 200;
-
-  /** The offset of the incompatible features, which a header has from version 3 on. */
-  private static final int FEATURES = 72;
-
-  private static final long HAS_DATA_FILE = 1 << 2;
-
-  /** The offset of the autoclear features, which a header has from version 3 on. */
-  private static final int AUTOCLEAR = 88;
-
-  private static final long HAS_BITMAPS = 1;
-
-  /** The offset of the length of the header, which the header extensions follow. */
-  private static final int HEADER_LENGTH = 100;
-
-  /** The type of the header extension that has the name of the data file. */
-  private static final int DATA_FILE_NAME = 0x44415441;
-
-  /** How much of an image is searched for that extension, which QEMU writes near the start. */
-  private static final int HEADER_BYTES = 8192;
-
   private final SymbolicLinks links;
 
   BackingFiles(SymbolicLinks links) {
@@ -274,12 +236,8 @@ public final class BackingFiles {
 
   private Optional<String> dataFileRefusal(String image, String writable) {
     try {
-      ByteBuffer header = headerOf(image);
-      boolean hasDataFile =
-          header.limit() >= FEATURES + Long.BYTES
-              && header.getInt(VERSION) >= 3
-              && (header.getLong(FEATURES) & HAS_DATA_FILE) != 0;
-      return hasDataFile && !isPlainNeighbour(dataFileNameIn(header), writable)
+      ImageHeader header = ImageHeader.read(image);
+      return header.hasDataFile() && !isPlainNeighbour(header.dataFile().orElse(""), writable)
           ? Optional.of(
               ("the image %s keeps its data in another file, which no definition names, and which"
                       + " lies neither beside the image nor on its storage; move that file there,"
@@ -292,32 +250,6 @@ public final class BackingFiles {
       }
       return Optional.empty(); // The image is missing, or only the guest's own user may read it.
     }
-  }
-
-  /**
-   * Returns the name of the data file, or the empty string unless the header has exactly one name,
-   * in printable ASCII. Each header extension has a type, a length, and data padded to 8 bytes.
-   */
-  private static String dataFileNameIn(ByteBuffer header) {
-    List<String> names = new ArrayList<>();
-    long at =
-        header.limit() < HEADER_LENGTH + Integer.BYTES
-            ? header.limit()
-            : Integer.toUnsignedLong(header.getInt(HEADER_LENGTH));
-    while (at + Long.BYTES <= header.limit()) {
-      int type = header.getInt((int) at);
-      if (type == 0) {
-        return names.size() == 1 && names.getFirst().matches("[ -~]+") ? names.getFirst() : "";
-      }
-      long length = Integer.toUnsignedLong(header.getInt((int) at + Integer.BYTES));
-      at += Long.BYTES;
-      if (type == DATA_FILE_NAME && at + length <= header.limit()) {
-        ByteBuffer name = header.slice((int) at, (int) length);
-        names.add(StandardCharsets.ISO_8859_1.decode(name).toString());
-      }
-      at += Math.ceilDiv(length, Long.BYTES) * Long.BYTES;
-    }
-    return ""; // QEMU may find another name further on.
   }
 
   /**
@@ -336,61 +268,24 @@ public final class BackingFiles {
    */
   static Stream<String> chainByHeaders(String top) {
     return Stream.iterate(Optional.of(top), Optional::isPresent, it -> backingOf(it.orElseThrow()))
-        .limit(MAX_CHAIN)
+        .limit(ImageHeader.MAX_CHAIN)
         .map(Optional::orElseThrow);
   }
 
   private static Optional<String> backingOf(String image) {
     try {
-      ByteBuffer header = headerOf(image);
-      if (header.getInt(0) != MAGIC || header.getLong(BACKING_NAME) == 0) {
-        return Optional.empty();
-      }
-      int length = header.getInt(BACKING_NAME + Long.BYTES);
-      ByteBuffer bytes = header.slice((int) header.getLong(BACKING_NAME), length);
-      String name = StandardCharsets.UTF_8.decode(bytes).toString();
-      return Optional.of(
-          name.contains(":") ? name : Path.of(image).resolveSibling(name).toString());
-    } catch (IOException | IndexOutOfBoundsException | InvalidPathException e) {
-      return Optional.empty(); // The image is missing, or is no qcow2 image.
+      return ImageHeader.read(image).backingFile(image);
+    } catch (IOException e) {
+      return Optional.empty(); // The image is missing, or is no file.
     }
   }
 
   /** Whether the header of an image can be read, and says that the image has bitmaps. */
   public static boolean hasBitmaps(String image) {
     try {
-      ByteBuffer header = headerOf(image);
-      return header.getInt(0) == MAGIC
-          && header.getInt(VERSION) >= 3
-          && (header.getLong(AUTOCLEAR) & HAS_BITMAPS) != 0;
-    } catch (IOException | IndexOutOfBoundsException e) {
-      return false;
-    }
-  }
-
-  private static boolean isBlockDevice(Path path) {
-    try {
-      return path.startsWith("/dev") && Target.of(path) instanceof Target.Block;
+      return ImageHeader.read(image).hasBitmaps();
     } catch (IOException e) {
       return false;
-    }
-  }
-
-  private static ByteBuffer headerOf(String image) throws IOException {
-    try (FileChannel file = open(SymbolicLinks.withoutLinks(image))) {
-      return ByteBuffer.wrap(Channels.newInputStream(file).readNBytes(HEADER_BYTES));
-    }
-  }
-
-  private static FileChannel open(Path image) throws IOException {
-    if (isBlockDevice(image)) {
-      return FileChannel.open(image);
-    }
-    try (OpenDirectory directory = OpenDirectory.open(image.resolveSibling("."))) {
-      String name = String.valueOf(image.getFileName());
-      // A file server that squashes root lets only QEMU's user read the image.
-      OptionalInt user = QemuUid.ofThisHost();
-      return user.isPresent() ? directory.readAlsoAs(name, user.getAsInt()) : directory.read(name);
     }
   }
 

@@ -12,6 +12,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.ha.record.UnfitReason;
 import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.QemuUid;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.Domain.Feature;
 import dev.leasehold.libvirt.domain.DomainStatus;

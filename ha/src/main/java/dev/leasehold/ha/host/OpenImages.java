@@ -4,6 +4,7 @@ package dev.leasehold.ha.host;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.ha.record.PathLinks;
 import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.QemuUid;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainStatus;

@@ -17,6 +17,7 @@ import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.PathLinks;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.QemuUid;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.Domain.Feature;
 import dev.leasehold.libvirt.domain.DomainDisk;

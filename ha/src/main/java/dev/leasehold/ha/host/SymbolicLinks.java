@@ -5,6 +5,7 @@ import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.ha.record.PathLinks;
+import dev.leasehold.libvirt.QemuUid;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.Mounts.Mount;

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.ha.record.PathLinks;
+import dev.leasehold.libvirt.QemuUid;
 import dev.leasehold.libvirt.domain.Domain;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.ha.host;
+package dev.leasehold.libvirt;
 
 import dev.leasehold.linux.PathWalk;
 import java.io.IOException;
@@ -9,14 +9,14 @@ import java.nio.file.Path;
 import java.util.OptionalInt;
 
 /** Finds the user as whom QEMU runs, by the directories that libvirt gives to that user. */
-final class QemuUid {
+public final class QemuUid {
   private QemuUid() {}
 
   /**
    * Returns the owner of such a directory; empty if it is missing, or belongs to root or to this
    * process's user.
    */
-  static OptionalInt owning(Path directory) throws IOException {
+  public static OptionalInt owning(Path directory) throws IOException {
     try {
       int owner = (int) Files.getAttribute(directory, "unix:uid");
       return PathWalk.isRootOrSelf(owner) ? OptionalInt.empty() : OptionalInt.of(owner);
@@ -26,7 +26,7 @@ final class QemuUid {
   }
 
   /** Like {@link #owning}, for the directory that every version of libvirt gives away. */
-  static OptionalInt ofThisHost() throws IOException {
+  public static OptionalInt ofThisHost() throws IOException {
     return owning(Path.of("/var/lib/libvirt/qemu"));
   }
 }
