@@ -105,6 +105,56 @@ public final class BackingFiles {
     return Optional.empty();
   }
 
+  /**
+   * Returns the images that libvirt is about to open for a new disk of a running guest, or for the
+   * target of a snapshot or a block job. libvirt has not listed them yet, so the headers are read.
+   *
+   * @param isOverlay whether a snapshot puts the image on top of a disk that QEMU has open, whose
+   *     headers are not read again
+   * @return no image if the persistent definition calls the disk raw, so that it has no header
+   */
+  static List<Image> chainOfNewImage(
+      String image, boolean isOverlay, DomainXml running, Optional<DomainXml> defined)
+      throws IOException {
+    if (topsOf(defined.stream()).contains(new Image(image, "raw", Optional.empty()))) {
+      return List.of();
+    }
+    List<Image> chain = ImageHeader.chain(image);
+    boolean isOnOpenDisk =
+        isOverlay
+            && chain.size() > 1
+            && topsOf(Stream.of(running)).stream()
+                .anyMatch(top ->
+                    top.name().equals(chain.get(1).name())
+                        && top.format().equals(chain.get(1).format()));
+    return isOnOpenDisk ? chain.subList(0, 1) : chain;
+  }
+
+  private static List<Image> topsOf(Stream<DomainXml> definitions) {
+    return chainsOf(definitions).flatMap(it -> it.images().stream().limit(1)).toList();
+  }
+
+  /**
+   * Says why a running guest must not get a {@linkplain #chainOfNewImage new image}. The rule is
+   * that of a start, and the guest may also have every file that it has already.
+   */
+  Optional<String> refusalOfNewImage(
+      List<Image> chain,
+      DomainXml running,
+      Optional<DomainXml> defined,
+      List<GuestRecord> records,
+      Predicate<String> isDoubted) {
+    List<Image> trusted =
+        chainsOf(Stream.concat(Stream.of(running), defined.stream()))
+            .flatMap(it -> it.images().stream())
+            .toList();
+    return refusal(chain, new Known(trusted, records), isDoubted)
+        .map(why ->
+            ("%s. If %s is a raw image whose guest has written that header, first add it to the"
+                    + " persistent definition, as with \"virsh attach-disk --config\"")
+                .formatted(why, chain.getFirst().name()));
+  }
+
   private static Stream<Chain> chainsOf(Stream<DomainXml> definitions) {
     return definitions.flatMap(it -> it.chains(ConfigFiles.RUNNING_GUESTS).stream());
   }

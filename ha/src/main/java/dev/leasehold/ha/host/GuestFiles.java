@@ -9,6 +9,7 @@ import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.ha.ports.GuestProcess;
 import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.PathLinks;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.ha.record.UnfitReason;
 import dev.leasehold.libvirt.GuestDisks;
@@ -38,6 +39,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -378,7 +380,31 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
             persistent().flatMap(it -> it.xml),
             ran,
             records,
-            image -> !config.localDisks().isLocal(image) && !links.isOnOwnDisk(image));
+            mayBeForged(links, config));
+  }
+
+  /** See {@link dev.leasehold.ha.ports.GuestProcess#foreignFileBelow}. */
+  Optional<String> foreignFileBelow(
+      String image, List<PathLinks> recorded, List<GuestRecord> records, LeaseholdConfig config)
+      throws IOException {
+    if (!image.startsWith("/") || GuestDisks.images(domain()).contains(image)) {
+      return Optional.empty();
+    }
+    DomainXml running = runningXml();
+    Optional<DomainXml> defined = persistent().flatMap(it -> it.xml);
+    boolean isOverlay = status.is(DomainStatus.Operation.SNAPSHOT);
+    List<DomainXml.Image> chain = BackingFiles.chainOfNewImage(image, isOverlay, running, defined);
+    SymbolicLinks links = new SymbolicLinks(Path.of(config.diskLeaseDir()));
+    Optional<String> refusal =
+        new BackingFiles(links)
+            .refusalOfNewImage(chain, running, defined, records, mayBeForged(links, config));
+    return refusal.isPresent()
+        ? refusal
+        : links.refusalOfStart(links.below(chain), recorded, QemuUid.ofThisHost());
+  }
+
+  private static Predicate<String> mayBeForged(SymbolicLinks links, LeaseholdConfig config) {
+    return image -> !config.localDisks().isLocal(image) && !links.isOnOwnDisk(image);
   }
 
   /** Whether the guest is the appliance of a libguestfs program, such as guestfish. */

@@ -340,6 +340,12 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
   }
 
   @Override
+  public Optional<String> foreignFileBelow(
+      String image, List<PathLinks> recorded, List<GuestRecord> records) throws IOException {
+    return files.foreignFileBelow(image, recorded, records, config);
+  }
+
+  @Override
   public boolean isAppliance() {
     return files.isAppliance();
   }

@@ -7,6 +7,7 @@ import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.ha.record.PathLinks;
 import dev.leasehold.libvirt.QemuUid;
 import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.DomainXml.Image;
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.Mounts.Mount;
 import dev.leasehold.linux.PathWalk;
@@ -70,6 +71,16 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
   List<PathLinks> of(Domain domain, List<PathLinks> known) {
     return domain.paths().stream()
         .map(path -> find(path, known).orElseGet(() -> trace(path)))
+        .toList();
+  }
+
+  /** The links of the backing files and data files of a chain. */
+  List<PathLinks> below(List<Image> chain) {
+    return Stream.concat(
+            chain.stream().skip(1), chain.stream().flatMap(it -> it.dataFile().stream()))
+        .map(Image::name)
+        .filter(name -> name.startsWith("/"))
+        .map(this::trace)
         .toList();
   }
 

@@ -170,6 +170,15 @@ public interface GuestProcess {
   Optional<String> foreignFile(List<byte[]> earlierRuns, List<GuestRecord> records)
       throws IOException;
 
+  /**
+   * Like {@link #foreignFile}, for an image that the running process is about to get. There is no
+   * objection to an image that the process has already.
+   *
+   * @param recorded the symbolic links in the guest's record
+   */
+  Optional<String> foreignFileBelow(
+      String image, List<PathLinks> recorded, List<GuestRecord> records) throws IOException;
+
   /** Whether the guest is the appliance of a libguestfs program, such as guestfish. */
   boolean isAppliance();
 

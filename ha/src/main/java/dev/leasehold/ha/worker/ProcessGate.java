@@ -586,8 +586,8 @@ public final class ProcessGate {
   // ---- before its CPUs run, and at each new disk ----
 
   /**
-   * Writes a new exclusive disk into the guest's record. Refuses the disk if that fails, or if the
-   * disk belongs to another guest.
+   * Writes a new exclusive disk into the guest's record. Refuses the disk if that fails, if the
+   * disk belongs to another guest, or if its header names a file of this host.
    */
   public void onAcquired(Guest guest, String disk) throws LeaseFailure {
     if (ledger.note().restart().isPresent()
@@ -597,6 +597,7 @@ public final class ProcessGate {
     }
     Optional<GuestProcess> process = ports.processes().find(guest);
     if (process.isPresent() && !process.get().migrates()) {
+      checkNewImage(guest, process.get(), disk);
       owners.checkAcquired(process.get(), disk, ledger.record());
     }
     record(guest, disk);
@@ -608,6 +609,18 @@ public final class ProcessGate {
     }
     ledger.change(GuestNote::running);
     ports.definitions().forgetFirmwareChoice(guest.uuid());
+  }
+
+  private void checkNewImage(Guest guest, GuestProcess process, String disk) throws LeaseFailure {
+    Optional<GuestRecord> own = ledger.record();
+    List<PathLinks> links = own.map(it -> it.guest().paths()).orElse(List.of());
+    try {
+      refuseFor(process.foreignFileBelow(disk, links, withOtherGuests(own, guest)));
+    } catch (IOException e) {
+      throw LeaseFailure.unavailable(
+          "the backing files of disk %s cannot be checked: %s; check its storage"
+              .formatted(disk, Reason.of(e)));
+    }
   }
 
   /**

@@ -295,6 +295,78 @@ class BackingFilesTest {
         .isEmpty();
   }
 
+  // ---- images that a running guest gets ----
+
+  private static Optional<String> atHotPlug(
+      Path image, boolean isOverlay, DomainXml running, Optional<DomainXml> defined)
+      throws IOException {
+    return RULE.refusalOfNewImage(
+        BackingFiles.chainOfNewImage(image + "", isOverlay, running, defined),
+        running,
+        defined,
+        List.of(),
+        _ -> true);
+  }
+
+  private static Optional<String> atHotPlug(Path image) throws IOException {
+    return atHotPlug(image, false, xml(""), Optional.empty());
+  }
+
+  @Test
+  void aNewImageIsRefusedIfAnyOfItsHeadersNamesAFileOfTheHost(@TempDir Path top)
+      throws IOException {
+    Path share = Files.createDirectory(top.resolve("share"));
+    String secret = Files.createFile(top.resolve("secret")).toString();
+    Path image = share.resolve("new");
+    Path base = Files.createFile(share.resolve("base"));
+    assertThat(atHotPlug(image)).isEmpty();
+    writeOverlay(image, "base");
+    assertThat(atHotPlug(image)).isEmpty();
+
+    for (String name : List.of(secret, "../secret", "json:{}", "base\0", "new")) {
+      writeOverlay(base, name);
+      assertThat(atHotPlug(image)).as(name).isPresent();
+    }
+    writeHeader(base, secret);
+    assertThat(atHotPlug(image).orElseThrow()).contains(secret, "<dataStore>");
+    writeHeader(base, share + "/data", secret);
+    assertThat(atHotPlug(image)).isPresent();
+    Files.writeString(base, "# Disk DescriptorFile");
+    assertThat(atHotPlug(image).orElseThrow()).contains("(vmdk)");
+    Files.write(
+        image, ByteBuffer.wrap(Files.readAllBytes(image)).putLong(8, 60_000).array());
+    assertThat(atHotPlug(image).orElseThrow()).contains("unclear name");
+  }
+
+  @Test
+  void aNewImageMayHaveWhatTheGuestHasOrItsDefinitionNames(@TempDir Path top) throws IOException {
+    Path image = Files.createDirectory(top.resolve("share")).resolve("new");
+    Path template = top.resolve("template");
+    writeOverlay(template, "");
+    writeOverlay(image, template + "");
+    String asRaw = overlay(image + "", "").text().replace("qcow2", "raw");
+
+    assertThat(atHotPlug(image)).isPresent();
+    assertThat(atHotPlug(image, false, xml(on(template + "")), Optional.empty())).isEmpty();
+    assertThat(atHotPlug(image, false, xml(""), Optional.of(xml(on(template + ""))))).isEmpty();
+    assertThat(
+            atHotPlug(
+                image, false, xml(""), DomainXml.parse(asRaw.getBytes(StandardCharsets.UTF_8))))
+        .isEmpty();
+  }
+
+  @Test
+  void aSnapshotDoesNotDependOnTheHeadersThatQemuHasReadAlready(@TempDir Path share)
+      throws IOException {
+    Path image = share.resolve("new");
+    writeOverlay(image, "disk");
+    writeOverlay(share.resolve("disk"), "rbd:vms/template");
+    DomainXml running = overlay(share + "/disk", "");
+
+    assertThat(atHotPlug(image, true, running, Optional.empty())).isEmpty();
+    assertThat(atHotPlug(image, false, running, Optional.empty())).isPresent();
+  }
+
   // ---- local guests ----
 
   /** Writes a qcow2 header that names a backing file, unless that name is empty. */

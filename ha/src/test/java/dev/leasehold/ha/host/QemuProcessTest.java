@@ -54,6 +54,25 @@ class QemuProcessTest {
   }
 
   @Test
+  void onlyTheHeaderOfANewImageIsChecked() throws Exception {
+    Path had = dir.resolve("image");
+    Path added = dir.resolve("added");
+    BackingFilesTest.writeOverlay(had, "json:{}");
+    BackingFilesTest.writeOverlay(added, "json:{}");
+    // The file system of the leases counts as shared.
+    byte[] settings = "disk_lease_dir = \"%s\"".formatted(dir).getBytes(StandardCharsets.UTF_8);
+    QemuProcess process =
+        new QemuProcess(
+            new GuestFiles("g", DomainStatus.parse(STATUS.formatted(had), dir).orElseThrow()),
+            ConfigFiles.of(ConfFile.parse("l", settings), ConfFile.empty("q")).config(),
+            _ -> {});
+
+    assertThat(process.foreignFileBelow(had + "", List.of(), List.of())).isEmpty();
+    assertThat(process.foreignFileBelow(added + "", List.of(), List.of()))
+        .hasValueSatisfying(it -> assertThat(it).contains("depends on json:{}"));
+  }
+
+  @Test
   void aReplacedImageDoesNotGetIntoTheRecordWithTheLeaseOfAnotherFile() throws Exception {
     Path image = Files.createFile(dir.resolve("image"));
     GuestRecord first = next(Optional.empty(), image);

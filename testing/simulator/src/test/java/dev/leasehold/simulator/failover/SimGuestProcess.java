@@ -206,6 +206,12 @@ record SimGuestProcess(
   }
 
   @Override
+  public Optional<String> foreignFileBelow(
+      String image, List<PathLinks> recorded, List<GuestRecord> records) {
+    return Optional.empty(); // A simulated guest has all its disks from its start.
+  }
+
+  @Override
   public Optional<String> foreignFile(List<byte[]> earlierRuns, List<GuestRecord> records) {
     return qemu.guest().has(Vm.Trait.FORGED_HEADER)
         ? Optional.of("its image depends on a file of the host")
