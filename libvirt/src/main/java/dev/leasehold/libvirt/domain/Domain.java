@@ -22,6 +22,7 @@ import java.util.stream.Stream;
  *     lease for: what QEMU's extra arguments open for writing, and persistent memory
  * @param persistentMemory the paths of the {@code extraDisks} that QEMU maps as memory, so that
  *     every migration copies them
+ * @param openChains the images of the {@code extraDisks} whose headers may name further files
  * @param mirrors the targets of block copies and active commits that are under way
  * @param unidentifiedDisks writable disks that can have no lease, because nothing says which
  *     storage is behind them; each is a path or a noun phrase
@@ -44,6 +45,7 @@ public record Domain(
     List<DomainDisk> disks,
     List<String> extraDisks,
     List<String> persistentMemory,
+    List<OpenChain> openChains,
     List<DomainDisk> mirrors,
     List<String> unidentifiedDisks,
     List<String> unresolvedVolumes,
@@ -112,6 +114,13 @@ public record Domain(
   public record LeaseElement(String file, String lockspace, String key) {}
 
   /**
+   * A disk whose backing files only QEMU knows, because it reads their names from a header.
+   *
+   * @param lastImage the path of the lowest image that the definition names
+   */
+  public record OpenChain(DomainDisk disk, String lastImage) {}
+
+  /**
    * Reads the definition of a guest from one of libvirt's directories.
    *
    * @param guests the directory of definitions, or that of status files
@@ -159,6 +168,7 @@ public record Domain(
                   .toList(),
               extra.disks().stream().map(DomainDisk::path).toList(),
               extra.persistentMemory(),
+              extra.openChains(),
               disks.stream().flatMap(disk -> mirror(disk, sources).stream()).toList(),
               Stream.concat(
                       disksAndLuns.stream()

@@ -46,6 +46,7 @@ final class ExtraStorage {
 
   private final List<DomainDisk> disks = new ArrayList<>();
   private final List<String> persistentMemory = new ArrayList<>();
+  private final List<Domain.OpenChain> openChains = new ArrayList<>();
   private final List<String> unidentified = new ArrayList<>();
   private boolean hasHostMemory;
 
@@ -78,6 +79,11 @@ final class ExtraStorage {
     return List.copyOf(persistentMemory);
   }
 
+  /** The {@link #disks} that may have backing files which no argument names. */
+  List<Domain.OpenChain> openChains() {
+    return List.copyOf(openChains);
+  }
+
   /** Describes each thing that may be writable storage, and can have no lease. */
   List<String> unidentified() {
     return unidentified.stream().distinct().toList();
@@ -90,6 +96,10 @@ final class ExtraStorage {
 
   void add(DomainDisk disk) {
     disks.add(disk);
+  }
+
+  void add(Domain.OpenChain chain) {
+    openChains.add(chain);
   }
 
   void addUnidentified(String description) {

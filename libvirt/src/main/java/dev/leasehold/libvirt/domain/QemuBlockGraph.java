@@ -16,7 +16,8 @@ import java.util.stream.IntStream;
 /**
  * Follows the block nodes of {@code -drive} and {@code -blockdev} down to the images that they
  * write to. A node has its children either nested in its own options, or by the name of another
- * {@code -blockdev}. What only the header of an image names is not found. Not thread-safe.
+ * {@code -blockdev}. It reads no header, but says which images have one that QEMU follows. Not
+ * thread-safe.
  */
 final class QemuBlockGraph {
   /** The formats and filters that keep their data in the child {@code file}. */
@@ -24,6 +25,9 @@ final class QemuBlockGraph {
       ExtraStorage.words(
           "raw qcow2 qcow qed vdi vhdx vmdk vpc luks parallels throttle copy-on-read preallocate"
               + " compress");
+
+  /** The formats whose header may name a backing file. */
+  private static final Set<String> WITH_BACKING = ExtraStorage.words("qcow2 qcow qed vmdk");
 
   /** The drivers that write nowhere. */
   private static final Set<String> NO_WRITES =
@@ -49,7 +53,10 @@ final class QemuBlockGraph {
     BACKING
   }
 
-  private record Image(String name, Role role) {}
+  /**
+   * @param isOpen whether QEMU takes the name of the image's backing file from its header
+   */
+  private record Image(String name, Role role, boolean isOpen) {}
 
   /** Takes the values of all {@code -blockdev} options, and adds the disks to {@code found}. */
   QemuBlockGraph(List<QemuOptions> nodes, ExtraStorage found) {
@@ -99,10 +106,14 @@ final class QemuBlockGraph {
     }
     List<Image> images = new ArrayList<>();
     nodesLeft = MAX_NODES;
-    follow(node, Role.TOP, images);
+    followFormat(node, Role.TOP, images);
     for (String top : named(images, Role.TOP)) {
-      found.add(
-          new DomainDisk(top, access, named(images, Role.DATA_FILE), named(images, Role.BACKING)));
+      DomainDisk disk =
+          new DomainDisk(top, access, named(images, Role.DATA_FILE), named(images, Role.BACKING));
+      found.add(disk);
+      images.stream()
+          .filter(Image::isOpen)
+          .forEach(image -> found.add(new Domain.OpenChain(disk, image.name())));
     }
   }
 
@@ -115,19 +126,30 @@ final class QemuBlockGraph {
     return driver.isEmpty() || OVER_FILE.contains(driver);
   }
 
-  private void follow(QemuOptions node, Role role, List<Image> images) {
+  /** Follows the top of a disk or a backing file. Only there QEMU probes a missing format. */
+  private void followFormat(QemuOptions node, Role role, List<Image> images) {
+    follow(node, role, node.get("driver").isEmpty(), images);
+  }
+
+  private void follow(QemuOptions node, Role role, boolean isProbed, List<Image> images) {
     String driver = node.get("driver");
     String fileName = node.get("filename");
     if (--nodesLeft < 0) {
       found.addUnidentified("QEMU's option -blockdev");
     } else if (isFormat(driver)) {
+      int first = images.size();
       if (!fileName.isEmpty()) {
         addFileName(fileName, role, images);
       }
-      child(node, "file").ifPresent(it -> follow(it, role, images));
+      child(node, "file").ifPresent(it -> follow(it, role, false, images));
+      boolean namesBacking =
+          node.values().containsKey("backing") || child(node, "backing").isPresent();
+      if ((isProbed || WITH_BACKING.contains(driver)) && !namesBacking) {
+        images.subList(first, images.size()).replaceAll(it -> withHeader(it, driver));
+      }
       child(node, "data-file")
-          .ifPresent(it -> follow(it, role == Role.TOP ? Role.DATA_FILE : role, images));
-      child(node, "backing").ifPresent(it -> follow(it, Role.BACKING, images));
+          .ifPresent(it -> follow(it, role == Role.TOP ? Role.DATA_FILE : role, false, images));
+      child(node, "backing").ifPresent(it -> followFormat(it, Role.BACKING, images));
     } else if (!NO_WRITES.contains(driver)) {
       if (fileName.isEmpty()) {
         add(onNetwork(node), "QEMU's block driver " + driver, role, images);
@@ -135,6 +157,19 @@ final class QemuBlockGraph {
         addFileName(fileName, role, images);
       }
     }
+  }
+
+  /**
+   * Notes that QEMU follows the header of an image. Leasehold can do the same only for qcow2 in a
+   * file or on a device. An image on the network counts as raw unless its format is given.
+   */
+  private Image withHeader(Image image, String format) {
+    boolean isPath = image.name().startsWith("/");
+    if (!format.isEmpty() && !(isPath && format.startsWith("qcow"))) {
+      found.addUnidentified("the header of the %s image %s".formatted(format, image.name()));
+      return image;
+    }
+    return new Image(image.name(), image.role(), isPath);
   }
 
   /** A reference to a node of libvirt's own leads nowhere: that disk has its lease already. */
@@ -169,7 +204,7 @@ final class QemuBlockGraph {
   /** A backing file without a name goes without its shared lease, since nothing writes to it. */
   private void add(Optional<String> name, String description, Role role, List<Image> images) {
     if (name.isPresent()) {
-      images.add(new Image(name.get(), role));
+      images.add(new Image(name.get(), role, false));
     } else if (role != Role.BACKING) {
       found.addUnidentified(description);
     }

@@ -96,9 +96,10 @@ record QemuOptions(Map<String, String> values) {
           if (values.size() > MAX_JSON_VALUES) {
             return Optional.empty();
           }
-          if (token.isScalarValue() && token != JsonToken.VALUE_NULL) {
+          if (token.isScalarValue()) {
             String pointer = parser.streamReadContext().pathAsPointer().toString();
-            values.put(pointer.replaceFirst("^/", "").replace('/', '.'), parser.getString());
+            String value = token == JsonToken.VALUE_NULL ? "" : parser.getString();
+            values.put(pointer.replaceFirst("^/", "").replace('/', '.'), value);
           }
         }
         return Optional.of(new QemuOptions(values));

@@ -121,6 +121,8 @@ class ExtraStorageTest {
           -blockdev {"driver":|QEMU's option -blockdev
           -blockdev virtio-blk-vhost-vdpa,path=/dev/vhost-vdpa-0|QEMU's block driver virtio-blk-vhost-vdpa
           -blockdev raw,node-name=a,file=a -blockdev raw,file=a|QEMU's option -blockdev
+          -drive file=rbd:vms/a,format=qcow2|the header of the qcow2 image rbd:vms/a
+          -drive file=/s/a,format=vmdk|the header of the vmdk image /s/a
           -readconfig /etc/a.cfg|QEMU's option -readconfig
           -device vhost-user-blk-pci,chardev=c|QEMU's device vhost-user-blk-pci
           -device uefi-vars-x64,jsonfile=/s/a.json|/s/a.json
@@ -130,6 +132,31 @@ class ExtraStorageTest {
   void storageWithoutANameIsNotProtected(String arguments, String description) {
     assertThat(GuestDisks.unprotected(withArguments(arguments), _ -> false))
         .containsExactly(description);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '`',
+      textBlock =
+          """
+          -hda /s/a|/s/a
+          -drive file=/s/a,format=qcow2|/s/a
+          -blockdev file,node-name=f,filename=/s/a -blockdev qcow2,file=f|/s/a
+          -blockdev throttle,file.driver=qcow2,file.file.filename=/s/a|/s/a
+          -drive file=/s/a,format=qcow2,backing.file.filename=/s/b|/s/b
+          -drive file=/s/a,format=qcow2,backing.driver=raw,backing.file.filename=/s/b|
+          -drive file=/s/a,format=raw|
+          -blockdev file,filename=/s/a|
+          -drive file=rbd:vms/a,format=qcow2,backing=|
+          -blockdev {"driver":"qcow2","backing":null,"file":{"driver":"file","filename":"/s/a"}}|
+          """)
+  void onlyAHeaderThatQemuFollowsLeavesAChainOpen(String arguments, String image) {
+    Domain domain = withArguments(arguments);
+    assertThat(domain.openChains())
+        .map(Domain.OpenChain::lastImage)
+        .isEqualTo(Stream.ofNullable(image).toList());
+    assertThat(domain.unidentifiedDisks()).isEmpty();
   }
 
   @Test

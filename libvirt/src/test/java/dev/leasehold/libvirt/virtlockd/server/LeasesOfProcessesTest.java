@@ -49,6 +49,8 @@ import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -161,6 +163,18 @@ class LeasesOfProcessesTest {
 
     Qemu is(GuestState state, String... disks) throws IOException {
       host.notes(name, state, disks);
+      return this;
+    }
+
+    /** Like {@link #is}, for a guest that has these elements instead of ordinary disks. */
+    Qemu has(GuestState state, String elements) throws IOException {
+      String text =
+          "%s<domain id='6'><name>%s</name><uuid>%s</uuid><devices/>%s</domain></domstatus>"
+              .formatted(state.xml(), name, LibvirtClient.uuid(name), elements);
+      Files.move(
+          Files.writeString(host.notes.resolve(name + ".new"), text),
+          host.notes.resolve(name + ".xml"),
+          StandardCopyOption.ATOMIC_MOVE);
       return this;
     }
 
@@ -614,6 +628,33 @@ class LeasesOfProcessesTest {
     eventually(GRANTED, () -> start(two, "template", "/srv/template.raw"));
     assertThat(start(one, "web1", "/srv/web1.qcow2 /srv/template.raw"))
         .matches(".*disk /srv/template.raw is in use .*/srv/web1.qcow2 is based on it.*");
+  }
+
+  @Test
+  void theBackingFilesOfAnImageInQemusArgumentsAreNotWrittenTo() throws Exception {
+    String template = directory.resolve("args-template").toString();
+    String middle = overlay("args-middle", template);
+    String drive =
+        "<qemu:commandline><qemu:arg value='-drive'/><qemu:arg value='file=%s,format=qcow2'/>"
+                .formatted(overlay("args-top", "args-middle"))
+            + "</qemu:commandline>";
+    Qemu guest = Qemu.on(one, "args").has(STARTING, drive);
+
+    assertThat(guest.exec()).isEqualTo(GRANTED);
+    assertThat(List.of(guest.holds(middle), guest.holds(template))).containsOnly(SHARED);
+    assertThat(start(two, "args-template", template)).contains("in shared use by guest args");
+
+    guest.end();
+    eventually(GRANTED, () -> start(two, "args-template", template));
+    assertThat(Qemu.on(one, "args").has(STARTING, drive).exec()).contains("is based on it");
+  }
+
+  /** Writes a qcow2 header that names a backing file, and returns its path. */
+  private static String overlay(String name, String backing) throws IOException {
+    byte[] text = backing.getBytes(StandardCharsets.UTF_8);
+    ByteBuffer header = ByteBuffer.allocate(1024).putInt(0x514649fb).putInt(2);
+    header.putLong(512).putInt(text.length).put(512, text);
+    return Files.write(directory.resolve(name), header.array()).toString();
   }
 
   @Test
