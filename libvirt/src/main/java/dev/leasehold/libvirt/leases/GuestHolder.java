@@ -88,6 +88,7 @@ final class GuestHolder {
   private final RestoreCheck restore;
   private final UnwantedPause pause;
   private final CopyGuard copies;
+  private final HeaderFiles headerFiles;
   private final Announcements announcements = new Announcements();
   private final ReentrantLock turn = new ReentrantLock(true);
 
@@ -150,6 +151,7 @@ final class GuestHolder {
     this.handover = new Handover(() -> migration.hasDestination(memory::noteDestination));
     this.pause = new UnwantedPause(services, held, memory, memo);
     this.copies = new CopyGuard(services.files());
+    this.headerFiles = new HeaderFiles(services);
     this.memo = memo;
     GuestMemo.decode(memo).forEach(announcements::put);
   }
@@ -266,6 +268,9 @@ final class GuestHolder {
   private GuestNeeds needs(Optional<DomainStatus> status) throws LeaseFailure {
     List<GrantedLease> _ = held.all();
     Map<Wanted.Key, Wanted> listed = status.map(services.planner()::wanted).orElse(Map.of());
+    if (status.isPresent()) {
+      headerFiles.addTo(listed, status.get());
+    }
     announcements.expire(status, listed);
     Map<Wanted.Key, Wanted> wanted = new LinkedHashMap<>(listed);
     announcements.all().forEach(announced -> Planner.add(wanted, announced));
