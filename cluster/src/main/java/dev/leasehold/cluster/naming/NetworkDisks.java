@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -24,6 +25,7 @@ import java.util.stream.Stream;
 public final class NetworkDisks {
   private static final String RBD = "rbd:";
   private static final String ISCSI = "iscsi:";
+  private static final String OF_GUEST = "guest://";
 
   /** The name of a disk that belongs to its servers: the protocol, the servers, and the rest. */
   private static final Pattern ON_SERVERS =
@@ -124,6 +126,20 @@ public final class NetworkDisks {
   /** Returns the name of a disk behind a Unix socket, such as {@code nbd+unix:/run/web1.sock}. */
   public static String onSocket(String protocol, String socket, String export) {
     return protocol + ON_SOCKET + socket + (export.isEmpty() ? "" : "?" + export);
+  }
+
+  /**
+   * Returns the name that stands in for those disks of a guest whose storage cannot be identified,
+   * such as vhost-user disks. Its lease keeps the same guest from running twice, but keeps no other
+   * guest from that storage.
+   */
+  public static String standIn(UUID guest) {
+    return OF_GUEST + guest + "/unidentified-disks";
+  }
+
+  /** Whether a name is a {@link #standIn}, and so no real disk. */
+  public static boolean isStandIn(String disk) {
+    return disk.startsWith(OF_GUEST);
   }
 
   /** Returns the {@code POOL/IMAGE} or {@code POOL/NAMESPACE/IMAGE} of an RBD image's name. */

@@ -3,6 +3,7 @@ package dev.leasehold.ha.ports;
 
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.ha.record.GuestRecord.RecordedLease;
 import dev.leasehold.lease.HoldMode;
@@ -38,6 +39,8 @@ public final class OwnLeases {
       if (lease.mode() == HoldMode.EXCLUSIVE
           && lease.granted()
           && lease.diskPath().isPresent()
+          // No failover may rely on a lease that does not protect the storage.
+          && !NetworkDisks.isStandIn(lease.diskPath().get())
           && StoreAddress.isStore(lockspace)) {
         RecordedLease recorded =
             new RecordedLease(

@@ -3,6 +3,7 @@ package dev.leasehold.ha.worker;
 
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.ha.ports.FirmwareChoice;
 import dev.leasehold.ha.ports.FirmwareFiles;
 import dev.leasehold.ha.ports.GuestNote;
@@ -590,6 +591,9 @@ public final class ProcessGate {
    * disk belongs to another guest, or if its header names a file of this host.
    */
   public void onAcquired(Guest guest, String disk) throws LeaseFailure {
+    if (NetworkDisks.isStandIn(disk)) {
+      return; // Records list only real disks.
+    }
     if (ledger.note().restart().isPresent()
         && ports.processes().find(guest).filter(GuestProcess::migrates).isEmpty()) {
       requireNextVersions(guest);

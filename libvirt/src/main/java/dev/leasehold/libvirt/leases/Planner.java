@@ -5,11 +5,13 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.TimedCalls;
 import dev.leasehold.cluster.naming.LeaseNaming;
+import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.libvirt.domain.DomainStatus;
@@ -45,8 +47,21 @@ record Planner(LeaseholdConfig config, LeaseNaming naming, TimedCalls files) {
           .flatMap(List::stream)
           .forEach(disk -> addImages(wanted, disk));
       status.sharedFirmware().forEach(file -> add(wanted, new Wanted.Disk(file, false)));
+      if (needsStandIn(domain)) {
+        add(wanted, new Wanted.Disk(NetworkDisks.standIn(domain.uuid()), false));
+      }
     }
     return wanted;
+  }
+
+  /**
+   * Whether a guest writes to storage that can have no lease, and has no other lease that would
+   * keep it from starting on a second host. The lease of a local disk is each host's own.
+   */
+  private boolean needsStandIn(Domain domain) {
+    LocalDisks local = config.localDisks();
+    return !GuestDisks.unprotected(domain, local::declares).isEmpty()
+        && GuestDisks.exclusive(domain).stream().allMatch(local::isLocal);
   }
 
   private void addImages(Map<Wanted.Key, Wanted> wanted, DomainDisk disk) {

@@ -173,7 +173,8 @@ final class RestoreCheck {
             memory);
       }
       // A device of a local guest has neither a time nor a lease that a later restore could use.
-      if (modified.isEmpty() && !isShown && !leases.isEmpty()) {
+      // Nor could the lease of a stand-in ever show all writers of its storage.
+      if (modified.isEmpty() && !isShown && !leases.isEmpty() && !NetworkDisks.isStandIn(disk)) {
         unproven.add(disk);
       }
     }

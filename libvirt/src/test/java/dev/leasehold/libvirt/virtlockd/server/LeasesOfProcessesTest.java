@@ -28,6 +28,7 @@ import dev.leasehold.cluster.cleanup.Item;
 import dev.leasehold.cluster.cleanup.KnownDisks;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.engine.LeaseSession;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
@@ -1413,6 +1414,29 @@ class LeasesOfProcessesTest {
     assertThat(start(two, "other", "rbd:vms/template")).contains("has a disk that is based on it");
     assertThat(first.is(SUSPENDED, "rbd:vms/ceph").connect()).isEqualTo(GRANTED);
     assertThat(start(two, "ceph", "rbd:vms/ceph")).startsWith("resource busy");
+  }
+
+  @Test
+  void aGuestWhoseDiskCanHaveNoLeaseMigratesButDoesNotStartTwice() throws Exception {
+    String disk =
+        "<devices><disk type='vhostuser'><source type='unix' path='/run/v.sock'/></disk></devices>";
+    Qemu source = Qemu.on(one, "vhost").has(STARTING, disk);
+    assertThat(source.exec()).isEqualTo(GRANTED);
+    assertThat(source.connect()).isEqualTo(GRANTED);
+    source.has(RUNNING, disk);
+    assertThat(Qemu.on(three, "vhost").has(STARTING, disk).exec())
+        .contains("unidentified-disks is in use by guest vhost");
+    assertThat(Qemu.on(three, "vhost-other").has(STARTING, disk).exec()).isEqualTo(GRANTED);
+
+    Qemu destination = Qemu.on(two, "vhost").has(RECEIVING, disk);
+    assertThat(destination.exec()).isEqualTo(GRANTED);
+    assertThat(source.has(SENDING, disk).connect()).isEqualTo(GRANTED);
+    source.has(SWITCHING_OVER, disk);
+    assertThat(destination.has(RECEIVED, disk).connect()).isEqualTo(GRANTED);
+    destination.has(RUNNING, disk);
+    source.end();
+    destination.awaitHolds(NetworkDisks.standIn(destination.guest().uuid()), EXCLUSIVE);
+    assertThat(Qemu.on(three, "vhost").has(STARTING, disk).exec()).startsWith("resource busy");
   }
 
   @Test
