@@ -152,8 +152,12 @@ class SiteRecoveryTest {
     }
     kvm1.until("rm -rf /mnt/share/later && cp -a /srv/nas/leases/guests /mnt/share/later");
     kvm1.ok("cp -a /mnt/share/snapshot/. /srv/nas");
+    // A renewal that has read before the copy and writes after it hides the rollback, which is one
+    // of the limits in docs/guide/recovery.md. So the lockspace is copied until no renewal has.
     for (DebianHost host : List.of(kvm1, kvm2)) {
-      host.until("leasehold status | grep ROLLED");
+      host.until(
+          "leasehold status | grep ROLLED || { cp -a /mnt/share/snapshot/leases/__LIBVIRT__DISKS__"
+              + " /srv/nas/leases; false; }");
     }
     assertThat(kvm1.type(SETUP).out())
         .contains("was rolled back", MIXED, "is not confirmed")
