@@ -53,12 +53,20 @@ final class DiskHistory {
   /** The leases whose records have named this very process. */
   private final Set<ResourceId> written = ConcurrentHashMap.newKeySet();
 
+  /** Whether no record can name this process yet, so that its first records need no read. */
+  private volatile boolean isUnrecorded;
+
   DiskHistory(GuestServices services, Guest guest, HolderId holder, ProcessId process) {
     this.services = services;
     this.manager = services.manager();
     this.guest = guest;
     this.holder = holder;
     this.process = process;
+  }
+
+  /** Notes that the process is new, and not one that an earlier daemon may have recorded. */
+  void processStarts() {
+    isUnrecorded = true;
   }
 
   /**
@@ -177,6 +185,9 @@ final class DiskHistory {
     }
     services.world().tasks().runAll("records of " + guest, ofBackingFiles);
     services.world().tasks().runAll("records of " + guest, ofDisks);
+    if (writes) {
+      isUnrecorded = false;
+    }
     return isDone.get();
   }
 
@@ -212,7 +223,10 @@ final class DiskHistory {
   /** Applies a change to a record, and returns whether the record is up to date now. */
   private boolean make(Change change, Need lease, Instant now) {
     try {
-      Optional<LastWriter> last = manager.leases().lastWriter(lease.where());
+      Optional<LastWriter> last =
+          change.runs() && isUnrecorded
+              ? Optional.empty()
+              : manager.leases().lastWriter(lease.where());
       Optional<LastWriter> base = last.or(() -> Optional.ofNullable(known.get(lease.id())));
       Optional<LastWriter> next =
           change.runs()

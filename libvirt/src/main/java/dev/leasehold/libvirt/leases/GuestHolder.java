@@ -327,6 +327,7 @@ final class GuestHolder {
   void start(DomainStatus status, List<GrantedLease> inherited) throws LeaseFailure {
     try (Turn _ = takeTurn()) {
       startedBy = Optional.of(status.job());
+      history.processStarts();
       GuestNeeds needs = needs(Optional.of(status));
       local.lock(needs.wanted().values());
       if (status.is(Operation.MIGRATION_IN)) {
@@ -923,6 +924,9 @@ final class GuestHolder {
    * process that has only arrived paused, because its host's file lacks the guest's UEFI variables.
    */
   private boolean recordWriter(GuestNeeds needs) {
+    if (needs.is(Operation.START) && needs.isStarting() && !hasWritten) {
+      return true; // The start of the CPUs or the end of the job follows, and would have to wait.
+    }
     return history.update(needs, leases, hasWritten && (needs.runs() || !memory.hasGaps()));
   }
 
