@@ -20,6 +20,7 @@ import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainStatus.Operation;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
+import dev.leasehold.ondisk.LeaseException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -222,7 +223,7 @@ public final class DiskLeases implements AutoCloseable {
   }
 
   private void watchLeaseFiles() {
-    LeaseFileWatch watch = new LeaseFileWatch(manager, config.creation());
+    LeaseFileWatch watch = new LeaseFileWatch(manager, config.store(), config.creation());
     while (!closed.await(0, LeaseFileWatch.INTERVAL)) {
       try {
         watch.poll().forEach(this::report);
@@ -240,11 +241,22 @@ public final class DiskLeases implements AutoCloseable {
               + ", and this host has put its lease back; find what has done that, such as a job"
               + " that deletes old files, and keep it out of the lease directory");
     }
+    if (loss.lease().diskPath().isEmpty()) {
+      loss.fault().ifPresent(fault -> reportUnrestored(loss, fault));
+      return;
+    }
     for (GuestHolder holder : holders.all()) {
       if (holder.noteLoss(loss)) {
         follower.wake(holder);
       }
     }
+  }
+
+  private void reportUnrestored(LeaseFileWatch.Loss loss, LeaseException fault) {
+    log.log(
+        System.Logger.Level.ERROR,
+        "%s, and cannot be put back: %s; stop that process, because its lease protects nothing"
+            .formatted(loss.message(), fault.getMessage()));
   }
 
   /**

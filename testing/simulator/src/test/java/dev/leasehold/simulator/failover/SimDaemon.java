@@ -220,7 +220,7 @@ final class SimDaemon {
   }
 
   private void watchLeaseFiles() {
-    LeaseFileWatch files = new LeaseFileWatch(manager, SimLibvirt.CREATION);
+    LeaseFileWatch files = new LeaseFileWatch(manager, world.store(), SimLibvirt.CREATION);
     while (!group.dead()) {
       tasks.sleep(LeaseFileWatch.INTERVAL);
       for (LeaseFileWatch.Loss loss : files.poll()) {
