@@ -138,10 +138,6 @@ public final class Engine implements LeaseManager {
       throw ErrorCode.ENOSPC.fault(
           "lockspace " + name + " is lost; whoever has leases in it is stopped");
     }
-
-    if (space.usedByOrphans()) {
-      lockspaces.setUse(name, LockspaceUse.USED_BY_ORPHANS);
-    }
   }
 
   @Override

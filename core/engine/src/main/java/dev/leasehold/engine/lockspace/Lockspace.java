@@ -49,8 +49,10 @@ final class Lockspace {
   Lockspace(LockspaceSpec spec, JoinOptions options, Services services) {
     this.spec = spec;
     this.options = options;
-    // The flag must keep the watchdog armed even if the lockspace cannot be resumed.
+    // The flags must keep the watchdog armed even if the lockspace cannot be resumed.
     this.used = options.former().filter(former -> former.noted().used()).isPresent();
+    this.usedByOrphans =
+        options.former().filter(former -> former.noted().usedByOrphans()).isPresent();
     this.services = services;
     Witness witness = new Witness(spec.hostId(), services.clock());
     this.timing =

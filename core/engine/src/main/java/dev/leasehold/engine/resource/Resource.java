@@ -28,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  *             a process requests a lease that this host lacks          ACQUIRING
  * ACQUIRING   {@link #granted}: acquired on disk, the holder lives         HELD
  * ACQUIRING   {@link #resumed}: the previous process had the lease         HELD or ORPHAN
+ * ACQUIRING   {@link #resumedAsLostOrphan}: its lockspace is lost          ORPHAN
  * ACQUIRING   {@link #abandon}: the acquisition failed                     RELEASING
  * ACQUIRING   {@link #leave}: another lease of the command was refused     RELEASING
  * HELD        {@link #beginConversion}                                     CONVERTING
@@ -407,6 +408,15 @@ final class Resource {
         conversionFault = ConversionFault.TWO_MODES;
       }
       return unused ? Outcome.TO_RELEASE : Outcome.KEPT;
+    }
+  }
+
+  /** Resumes an orphan of the previous process in a lost lockspace, without reading the disk. */
+  void resumedAsLostOrphan() {
+    synchronized (lock) {
+      require("resumed as an orphan", ResourceState.ACQUIRING);
+      state = ResourceState.ORPHAN;
+      changed.add(id());
     }
   }
 

@@ -243,6 +243,10 @@ record ResumeCommand(
       }
       alive = context.waits().whileAlive(member).sleep(member.timing().io());
     }
+    if (lease.state() == ResourceState.ORPHAN) {
+      resource.resumedAsLostOrphan(); // With USED_BY_ORPHANS, it keeps the watchdog armed.
+      return;
+    }
     giveUp(resource, false, Optional.empty()); // The other holders are stopped with the lockspace.
   }
 

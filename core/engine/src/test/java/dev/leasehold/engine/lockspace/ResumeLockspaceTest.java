@@ -95,6 +95,33 @@ class ResumeLockspaceTest {
   }
 
   @Test
+  void orphansKeepTheWatchdogOfALostLockspaceArmed() {
+    Lab.run(lab -> {
+      lab.sleep(100);
+      TestHost host = lab.host("a", 5);
+      host.holders.orphans = true;
+      Resumption.Joined lost =
+          new Resumption.Joined(
+              Lab.spec(1),
+              JoinOptions.DEFAULT,
+              renewal(lab, host),
+              /* lost= */ true,
+              /* used= */ false,
+              /* usedByOrphans= */ true);
+      JoinOptions options =
+          JoinOptions.DEFAULT
+              .withIoTimeout(1)
+              .resumingFrom(new JoinOptions.Former(new ProcessId(7, 7), lost));
+      lab.time.start("join", () -> codeOf(() -> host.join(1, options)));
+      lab.sleep(20);
+      assertThat(host.watchdog.log).doesNotContain("clear");
+      host.holders.orphans = false;
+      lab.sleep(0.3);
+      assertThat(host.watchdog.log).contains("clear");
+    });
+  }
+
+  @Test
   void renewsAtOnceAndKeepsItsGeneration() {
     Lab.run(lab -> {
       lab.sleep(100);

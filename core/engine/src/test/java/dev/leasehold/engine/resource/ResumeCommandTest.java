@@ -135,6 +135,26 @@ class ResumeCommandTest {
   }
 
   @Test
+  void anOrphanOfALostLockspaceStaysUntilItIsReleased() throws Exception {
+    World.run(world -> {
+      world.format("a");
+      FakeHost first = world.host(1);
+      HolderId gone = first.holder(10);
+      first.granted(gone, exclusive("a").asPersistent());
+      first.engine.unregister(gone);
+      FakeHost next = first.next();
+      next.lockspace.kill();
+      next.resumeFrom(first);
+      world.pass(3);
+      assertThat(next.supervision().hasOrphans(next.lockspace)).isTrue();
+      assertThat(next.supervision().inUse(next.lockspace)).as("without the flag").isFalse();
+      assertThat(next.engine.releaseOrphans(next.lockspace.name(), Optional.empty())).isOne();
+      world.pass(1);
+      next.assertClean();
+    });
+  }
+
+  @Test
   void anOrphanThatIsGoneIsNotInTheWay() throws Exception {
     World.run(world -> {
       world.format("a");
