@@ -183,7 +183,7 @@ record ResumeCommand(
 
   /**
    * The pending writes to wait for before a lease is touched: those of the previous process to the
-   * lease itself, and those of holders whose exit that process had already seen.
+   * lease itself, and those of exited holders that no handle of a holder covers.
    *
    * @param asked a cache by files, so that each is watched once: lvmlockd has all its leases on one
    *     device
@@ -192,12 +192,24 @@ record ResumeCommand(
       LeaseSnapshot lease, Resumption before, Map<List<String>, PendingWrites> asked) {
     List<List<String>> places = new ArrayList<>();
     places.add(lease.where().disks().stream().map(DiskLocation::path).toList());
-    if (lease.mayHaveFormerHolders()) {
+    if (lease.mayHaveFormerHolders() || hasUnflushedHolder(lease, before)) {
       places.add(lease.diskPath().stream().toList());
     }
     return places.stream()
         .map(place -> asked.computeIfAbsent(place, _ -> left(before, place)))
         .toList();
+  }
+
+  /**
+   * Whether the lease is for a disk, and has an exited holder whose disks are not all known, for
+   * example because it also had a migration lease. The handle of such a holder only lets time pass.
+   */
+  private boolean hasUnflushedHolder(LeaseSnapshot lease, Resumption before) {
+    return lease.diskPath().isPresent()
+        && before.resources().holders().stream()
+            .filter(it -> lease.holders().stream().anyMatch(of -> of.holder().equals(it.id())))
+            .filter(it -> before.disksOf(it.id()).isEmpty())
+            .anyMatch(it -> !context.ports().processes().isAlive(it.process()));
   }
 
   private PendingWrites left(Resumption before, List<String> files) {

@@ -86,6 +86,29 @@ class ResumeCommandTest {
     });
   }
 
+  @Test
+  void theDisksOfAHolderThatHasEndedMeanwhileAreFlushed() throws Exception {
+    World.run(world -> {
+      world.format("a", "b", "migration");
+      FakeHost first = world.host(1);
+      FakeProcess plain = first.processes.spawn(10);
+      FakeProcess arriving = first.processes.spawn(11);
+      first.granted(
+          first.engine.register(10, Lifetime.PROCESS, HolderLabel.NONE),
+          exclusive("a").forDisk("/srv/a"));
+      first.granted(
+          first.engine.register(11, Lifetime.PROCESS, HolderLabel.NONE),
+          exclusive("b").forDisk("/srv/b"),
+          exclusive("migration"));
+      first.notes.killedAfter(0);
+      plain.die();
+      arriving.die();
+      FakeHost next = first.next();
+      next.resumeFrom(first);
+      assertThat(next.processes.log()).contains("ended 10 [/srv/a]", "ended 1 [/srv/b]");
+    });
+  }
+
   /** Somebody has written to the lease: two may be writing to the disk. */
   @Test
   void aLeaseThatIsNotOursAnyMoreCostsItsHolder() throws Exception {

@@ -41,6 +41,25 @@ final class ProcessConnections {
    */
   private Set<Long> known = Set.of();
 
+  /** Whether {@link #known} may include connections of other programs, which must be left alone. */
+  private boolean isGuess;
+
+  /**
+   * Records every closed connection of this host, for a process that exited while nobody watched
+   * it. The kernel does not say whose they were, so they are waited for, but never destroyed.
+   */
+  synchronized void noteAllClosed() {
+    List<Connection> all = new ArrayList<>();
+    if (ConnectionCalls.list(MAY_SEND, all) >= 0) {
+      isGuess = true;
+      known =
+          all.stream()
+              .filter(it -> it.inode() == 0)
+              .map(Connection::cookie)
+              .collect(Collectors.toSet());
+    }
+  }
+
   /** Records the sockets that the process has open now, by their inodes. */
   synchronized void note(Set<Long> open) {
     if (open.equals(sockets)) {
@@ -91,7 +110,7 @@ final class ProcessConnections {
       if (known.contains(connection.cookie()) && connection.unacknowledged() > 1) {
         boolean isToGo =
             isLost || (connection.inode() == 0 && connection.unanswered() >= UNREACHABLE);
-        if (!isToGo || ConnectionCalls.destroy(connection) < 0) {
+        if (isGuess || !isToGo || ConnectionCalls.destroy(connection) < 0) {
           sending.add(connection.cookie());
         }
       }

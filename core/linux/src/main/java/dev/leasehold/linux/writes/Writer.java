@@ -198,6 +198,9 @@ public final class Writer implements AutoCloseable {
    */
   void named(List<String> names) {
     try {
+      if (!names.stream().allMatch(name -> name.startsWith("/"))) {
+        connections.noteAllClosed(); // A network disk has a name such as rbd:pool/image.
+      }
       note(OpenFiles.named(names));
     } finally {
       synchronized (owner) {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.linux.ProcFile;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
@@ -16,7 +17,9 @@ import java.net.SocketException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
+import java.time.Duration;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -86,6 +89,20 @@ class ProcessConnectionsTest {
     assertThat(receive()).isEqualTo(sent);
     while (!connections.areDrained(false)) {
       Thread.onSpinWait();
+    }
+  }
+
+  @Test
+  void theNetworkDiskOfAProcessThatEndedUnwatchedWaitsForClosedConnections() throws IOException {
+    LateWrites lateWrites = new LateWrites();
+    try (Writer ofFile = new Writer(lateWrites, 1, () -> false, true);
+        Writer ofNetworkDisk = new Writer(lateWrites, 1, () -> false, true)) {
+      ofFile.named(List.of("/dev/null"));
+      ofNetworkDisk.named(List.of("rbd:pool/image"));
+      assertThat(ofFile.settled()).isTrue();
+      assertThat(ofNetworkDisk.settled()).isFalse();
+      assertThat(receive()).isEqualTo(sent);
+      Waiting.until("the end of the writes", Duration.ofMinutes(5), ofNetworkDisk::settled);
     }
   }
 
