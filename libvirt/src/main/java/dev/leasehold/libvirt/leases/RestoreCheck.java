@@ -25,9 +25,10 @@ import java.util.Optional;
  * Refuses to restore a guest unless its {@link SavedMemory} can be shown to be newer than its disks
  * (docs/guide/libvirt.md, "Stale memory").
  *
- * <p>The leases of a disk decide if their records reach back to the save. If they do not, as after
- * a cleanup, the modification time of the image decides. That time comes second because it may be
- * from the clock of a file server, and because a move of the image changes it, too.
+ * <p>The leases of a disk show who has used it since the save, if their records reach back that
+ * far. The modification time of the image also shows programs that take no lease, such as a revert
+ * of the stopped guest. But it may be from a file server whose clock is ahead, so where the leases
+ * are complete, it counts only if a time of the same clock confirms it.
  *
  * <p>All checks block on storage. Only one call may run at a time.
  */
@@ -160,13 +161,22 @@ final class RestoreCheck {
       if (!(wanted instanceof Wanted.Disk(String disk, boolean shared))) {
         continue;
       }
-      List<Records> leases = requireNoLaterUser(memory, plans.getOrDefault(wanted, List.of()));
+      List<Need> plan = plans.getOrDefault(wanted, List.of());
+      List<Records> leases = requireNoLaterUser(memory, plan);
       boolean isShown = showAllUseSince(memory.written(), leases);
       boolean isAmbiguous = leases.stream().anyMatch(it -> it.isAmbiguousAt(memory.written()));
-      if ((shared && hasOwnDisk) || (isShown && !isAmbiguous)) {
+      if (shared && hasOwnDisk) {
         continue;
       }
-      Optional<Instant> modified = services.files().get("disk " + disk, () -> modified(disk));
+      Optional<Instant> modified =
+          services
+              .files()
+              .get(
+                  "disk " + disk,
+                  () ->
+                      isShown && !isAmbiguous
+                          ? modifiedWithoutLease(disk, plan.getFirst(), memory)
+                          : modified(disk));
       if (modified.filter(memory.written()::isBefore).isPresent()) {
         throw stale(
             "disk %s was modified at %s".formatted(disk, DiskHistory.shown(modified.get())),
@@ -230,6 +240,30 @@ final class RestoreCheck {
     return isMarked
         ? leases.stream().allMatch(it -> it.reachBackTo(time))
         : leases.getFirst().reachBackTo(time);
+  }
+
+  /**
+   * When an image was last written to, if that may have been without its lease. The release of a
+   * lease follows its holder's last write, so an image that is older than its lease file was not.
+   * Empty if neither that file nor the memory is dated by the image's clock.
+   */
+  private static Optional<Instant> modifiedWithoutLease(
+      String disk, Need lease, SavedMemory memory) {
+    String leaseFile = lease.where().disks().getFirst().path();
+    Optional<Instant> modified = modified(disk);
+    if (modified.isPresent() && isOnOneFileSystem(disk, leaseFile)) {
+      return modified.filter(time -> modified(leaseFile).filter(time::isAfter).isPresent());
+    }
+    return modified.filter(_ -> isOnOneFileSystem(disk, memory.file().toString()));
+  }
+
+  private static boolean isOnOneFileSystem(String one, String other) {
+    try {
+      return Files.getAttribute(Path.of(one), "unix:dev")
+          .equals(Files.getAttribute(Path.of(other), "unix:dev"));
+    } catch (IOException e) {
+      return false; // A lease on a device has no file.
+    }
   }
 
   /** When an image was last written to; empty unless it is a regular file. */

@@ -517,15 +517,37 @@ class LeasesOfProcessesTest {
         .contains("may be stale", "--disk rbd:vms/timeless -- touch");
   }
 
-  /** The clock of a file server may be ahead, and a move of an image changes its time, too. */
-  @Test
-  void aRecordInTheLeaseOutweighsTheTimeOfTheImage() throws Exception {
-    Path image = Files.createFile(directory.resolve("recorded.raw"));
-    Qemu.on(one, "recorded").boot(image.toString()).end();
-    Path memory = memoryOf("recorded", Instant.now());
-    Files.setLastModifiedTime(image, FileTime.from(Instant.now().plusSeconds(60)));
+  /** Waits until this host has released the leases of a disk. */
+  private void awaitReleased(String disk) throws Exception {
+    eventually(
+        "false",
+        () ->
+            String.valueOf(
+                one.manager.leases().snapshot().leases().stream()
+                    .anyMatch(it -> it.diskPath().equals(Optional.of(disk)))));
+  }
 
-    assertThat(restore("recorded", memory, image.toString())).isEqualTo(GRANTED);
+  /** Dates an image and the lease of its path as a file server does whose clock is ahead. */
+  private static void dateAhead(String image, int imageSeconds, int leaseSeconds)
+      throws IOException {
+    Path lease = directory.resolve("leases").resolve(LeaseName.ofPath(image));
+    Instant now = Instant.now();
+    Files.setLastModifiedTime(Path.of(image), FileTime.from(now.plusSeconds(imageSeconds)));
+    Files.setLastModifiedTime(lease, FileTime.from(now.plusSeconds(leaseSeconds)));
+  }
+
+  @Test
+  void anImageThatIsNewerThanItsLeaseMakesTheMemoryStale() throws Exception {
+    String image = Files.createFile(directory.resolve("recorded.raw")).toString();
+    Qemu.on(one, "recorded").boot(image).end();
+    awaitReleased(image);
+    Path memory = memoryOf("recorded", Instant.now());
+
+    dateAhead(image, 62, 61);
+    assertThat(restore("recorded", memory, image)).contains(image + " was modified at");
+
+    dateAhead(image, 60, 61);
+    assertThat(restore("recorded", memory, image)).isEqualTo(GRANTED);
   }
 
   @Test
@@ -549,15 +571,10 @@ class LeasesOfProcessesTest {
         guest.is(SAVING, link).release(link);
       }
       guest.end();
-      eventually(
-          "false",
-          () ->
-              String.valueOf(
-                  one.manager.leases().snapshot().leases().stream()
-                      .anyMatch(it -> it.diskPath().equals(Optional.of(link)))));
+      awaitReleased(link);
       Files.delete(directory.resolve("leases").resolve(LeaseName.ofPath(targetOf(link))));
       Path memory = memoryOf(name, Instant.now());
-      Files.setLastModifiedTime(Path.of(link), FileTime.from(Instant.now().plusSeconds(60)));
+      dateAhead(link, 60, 61);
 
       assertThat(restore(name, memory, link)).contains(isMarked ? "was modified at" : GRANTED);
     }
