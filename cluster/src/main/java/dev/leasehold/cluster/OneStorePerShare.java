@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
@@ -35,7 +37,7 @@ public record OneStorePerShare(HostSystem host, LeaseStore store) {
    */
   private static final String FOUNDING = LinuxHost.PROBE + "founding-";
 
-  /** The directory in which daemons keep their records. Runs and sanlock keep none. */
+  /** The directory in which Leasehold's daemons and runs keep their records. sanlock keeps none. */
   private static final String RECORDS = ".leasehold";
 
   /**
@@ -53,7 +55,7 @@ public record OneStorePerShare(HostSystem host, LeaseStore store) {
 
   /** Returns the path of another store on the share that a daemon of Leasehold has joined. */
   public Optional<String> otherStoreOfDaemons() throws LeaseFailure {
-    return search(it -> it.names().contains(RECORDS) && isOtherStore(it))
+    return search(it -> isOtherStore(it) && hasHadDaemon(storeIn(it), it.names()))
         .found()
         .map(Share.Entry::path);
   }
@@ -120,24 +122,44 @@ public record OneStorePerShare(HostSystem host, LeaseStore store) {
   }
 
   private boolean isOtherStore(Share.Entry directory) {
-    if (!directory.names().contains(LeaseholdConfig.LOCKSPACE)
-        || hasOnlyNamedLeases(directory.names())) {
+    if (!directory.names().contains(LeaseholdConfig.LOCKSPACE)) {
       return false;
     }
-    LeaseStore other = LeaseStore.at(host, new StoreAddress(directory.path()));
+    LeaseStore other = storeIn(directory);
     // Whether this host may leave its former store is up to StoreSwitch.
     Optional<KnownStore> former = new KnownStore(host, store).former();
     return !other.isAlsoAt(store.path())
         && former.filter(it -> other.isAlsoAt(it.store().path())).isEmpty()
-        && !wasLeft(other);
+        && !wasLeft(other)
+        && !hasOnlyNamedLeases(other, directory.names());
   }
 
-  /** Whether a lease directory serves only the jobs of programs, and protects no disk. */
-  private static boolean hasOnlyNamedLeases(List<String> names) {
+  private LeaseStore storeIn(Share.Entry directory) {
+    return LeaseStore.at(host, new StoreAddress(directory.path()));
+  }
+
+  /**
+   * Whether a lease directory serves only the jobs of programs, and protects no disk.
+   *
+   * @param names the entries of that directory
+   */
+  public static boolean hasOnlyNamedLeases(LeaseStore directory, List<String> names) {
     List<String> leases = names.stream().filter(LeaseName::is).toList();
-    return !names.contains(RECORDS)
-        && !leases.isEmpty()
-        && leases.stream().allMatch(LeaseName::isNamed);
+    return !leases.isEmpty()
+        && leases.stream().allMatch(LeaseName::isNamed)
+        && !hasHadDaemon(directory, names);
+  }
+
+  /** Whether a daemon of Leasehold may have joined a directory, and not only runs. */
+  private static boolean hasHadDaemon(LeaseStore directory, List<String> names) {
+    try {
+      return names.contains(RECORDS)
+          && directory.lockspace().stream()
+              .flatMap(lockspace -> lockspace.used().stream())
+              .anyMatch(member -> !HostNames.isRun(member.resourceName().toString()));
+    } catch (LeaseException e) {
+      return true;
+    }
   }
 
   /** Whether the hosts of a store have moved to another one. */

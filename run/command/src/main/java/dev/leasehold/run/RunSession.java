@@ -186,10 +186,10 @@ record RunSession(
             run -> new DaemonLeases(run, daemon.get(), kept));
       }
     }
+    if (!allowsSecondStore) {
+      StoreChoice.requireNoOtherStore(options.directory(), isNew, options.disks());
+    }
     if (isNew) {
-      if (!allowsSecondStore) {
-        StoreChoice.requireNoOtherStore(options.directory(), options.disks());
-      }
       makeLockspace(options);
     }
     int unpublishedFire = WatchdogFire.outsideTheCluster();

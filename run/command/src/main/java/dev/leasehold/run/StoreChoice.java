@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
+import java.io.File;
 import dev.leasehold.cluster.OneStorePerShare;
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
@@ -53,11 +54,15 @@ final class StoreChoice {
   }
 
   /**
-   * Fails if a run would create a lockspace for disks that the guests of a cluster may use. Its
-   * directory is then probably mistyped. Named leases and local disks may have any directory.
+   * Fails if a run would start a second store for disks that the guests of a cluster may use. Its
+   * directory is then probably mistyped, or is meant for named leases. Those and local disks may
+   * have any directory.
+   *
+   * @param isNew whether the directory has no lockspace yet
    */
-  static void requireNoOtherStore(LeaseDirectory directory, List<Disk> disks) throws Failure {
-    if (!mayBeShared(disks)) {
+  static void requireNoOtherStore(LeaseDirectory directory, boolean isNew, List<Disk> disks)
+      throws Failure {
+    if (!mayBeShared(disks) || !(isNew || hasOnlyNamedLeases(directory))) {
       return;
     }
     Optional<String> other = storeOfHost(askDaemon()).map(LeaseDirectory::path);
@@ -71,12 +76,22 @@ final class StoreChoice {
     if (other.isPresent()) {
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
-          ("%s is not a lease directory yet, and the guests have their leases in %s, so a lease in"
-                  + " a new directory would not keep them off the disks; nothing was started\n"
+          ("%s has no leases of disks yet, and the guests have their leases in %s, so a lease in"
+                  + " another directory would not keep them off the disks; nothing was started\n"
                   + "Give that store as --lease-dir. Only if no guest uses these disks, add %s.")
               .formatted(
                   directory.displayPath(), Printable.line(other.get()), OneStorePerShare.OPTION));
     }
+  }
+
+  /** A directory that does not answer counts as a store, since the join then reports that fault. */
+  private static boolean hasOnlyNamedLeases(LeaseDirectory directory) {
+    return TimedFileAccess.call(
+        () -> {
+          String[] names = new File(directory.path()).list();
+          return names != null && OneStorePerShare.hasOnlyNamedLeases(directory.store(), List.of(names));
+        },
+        false);
   }
 
   /** Whether another host may reach a disk that needs a lease. Touches no shared storage. */

@@ -28,6 +28,13 @@ class StoreOfHostTest {
       assertThat(box.startWith(conf, mistyped).expect(78).err())
           .contains("their leases in " + box.leases(), "--second-store");
       assertThat(typo).isEmptyDirectory();
+      box.startWith(
+              conf, "run", "--lease-dir", "" + typo, "--io-timeout", "1", "--lease", "job", "--",
+              "true")
+          .expect(0);
+      assertThat(box.startWith(conf, mistyped).expect(78).err())
+          .as("a directory that has only named leases")
+          .contains("their leases in " + box.leases());
 
       host.daemon().awaitErr("event=lockspace_joined");
       assertThat(box.startWith(conf, shared).expect(0).err()).contains("daemon holds the leases");
