@@ -98,6 +98,7 @@ record DiskNames(Identity identity, boolean create) {
         if (device) {
           refuseChangingName(path, FACTS.multipathId(block.get().device()));
         } else {
+          refuseDirectory(path);
           refuseOtherNames(path);
         }
         yield path;
@@ -121,6 +122,17 @@ record DiskNames(Identity identity, boolean create) {
     return parent == null || name == null || name.toString().equals("..")
         ? given.toRealPath().toString()
         : parent.toRealPath().resolve(name).toString();
+  }
+
+  private static void refuseDirectory(String path) throws Failure {
+    if (Files.isDirectory(Path.of(path))) {
+      throw new Failure(
+          ExitCode.USAGE,
+          ("%s is a directory, and its lease would protect none of the images in it\nGive --disk"
+                  + " for each image; or, if the directory itself is the disk, add --identity"
+                  + " path.")
+              .formatted(Printable.line(path)));
+    }
   }
 
   private void refuseOtherNames(String path) throws IOException, Failure {

@@ -49,6 +49,12 @@ class DiskArgumentsTest {
   }
 
   @Test
+  void aDirectoryIsNoDisk() throws Exception {
+    assertRefused(Identity.ONLY, directory.toString(), "would protect none of the images");
+    assertThat(paths(Identity.PATH, directory.toString())).containsExactly(directory.toString());
+  }
+
+  @Test
   void theLeaseNameIsTheOneOfLibvirt() {
     // docs/spec/libvirt-sanlock.md section 4.
     assertThat(Disk.leaseName("/var/lib/libvirt/images/one.raw"))
