@@ -56,14 +56,15 @@ record GuestFetcher(
   private Optional<String> leftBehind(RecordWithArchive kept) throws IOException {
     GuestRecord record = kept.record();
     List<String> recorded = kept.archive().snapshots().names();
-    Virsh there = libvirtOf.apply(record.run().host());
+    String host = record.run().host();
+    Virsh there = libvirtOf.apply(host);
     try {
       if (there.hasSavedMemory(record.uuid())) {
-        return Optional.of("it has saved memory there; start it there, and then migrate it");
+        return Optional.of("it has saved memory on host %s; start it there, and then migrate it".formatted(host));
       }
       return recorded.containsAll(there.snapshotNames(record.uuid()))
           ? Optional.empty()
-          : Optional.of("it has snapshots there that its record lacks; try again in a minute");
+          : Optional.of("it has snapshots on host %s that its record lacks; try again in a minute".formatted(host));
     } catch (LibvirtException e) {
       return Optional.empty(); // That host keeps a copy of the list, and saved memory for 30 days.
     }
