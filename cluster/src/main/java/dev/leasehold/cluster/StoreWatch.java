@@ -22,9 +22,11 @@ import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -148,7 +150,11 @@ public final class StoreWatch {
     }
     try {
       Map<Member, Liveness> all = new HashMap<>();
+      List<Name> ownerNames = new ArrayList<>();
       for (HostView host : manager.lockspaces().hostStatus(LOCKSPACE)) {
+        if (host.state() != HostState.FREE) {
+          ownerNames.add(host.ownerName());
+        }
         if (host.hostId() != me.get().hostId()) {
           Member member = host.member();
           Liveness liveness = liveness(member, host);
@@ -163,7 +169,7 @@ public final class StoreWatch {
       all.put(me.get(), Liveness.ALIVE);
       lastHeartbeat.put(me.get(), clock.wallTime());
       watchedAt = clock.bootNanos();
-      return Optional.of(new MembershipView(me.get(), all));
+      return Optional.of(new MembershipView(me.get(), all, ownerNames));
     } catch (LeaseException e) {
       return Optional.empty(); // The lockspace was left meanwhile.
     }

@@ -111,7 +111,7 @@ class DiskSafetyTest {
   void aHostWithoutAWatchdogKeepsItsDisksAndItsLastWritesUntilItIsFenced() throws Exception {
     PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "waiting", PLAIN);
     kvm1.ok("systemctl freeze leasehold"); // The heartbeats end, and the guest runs on.
-    kvm2.until("virsh start waiting 2>&1 | grep 'has no watchdog.*leasehold fenced kvm1'");
+    kvm2.until("virsh start waiting 2>&1 | grep 'has no watchdog.*leasehold fenced [0-9]'");
     // On a very busy machine the lease may have expired by now, and the guest been killed.
     guest.tryToWriteOnePattern(kvm1);
     guest.tryToWriteOnePattern(kvm1);

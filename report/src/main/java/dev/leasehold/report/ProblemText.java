@@ -501,11 +501,13 @@ public final class ProblemText {
         : "may have to be stopped at any time, and " + latest;
   }
 
-  /** Returns the remedy of confirming a host as fenced, which frees its disks sooner. */
-  public static Remedy confirmFenced(String host, long hostId) {
-    return Remedy.NONE
-        .onlyIf("you know that it is off")
-        .run("leasehold fenced", ShellWord.ofHost(host, hostId));
+  /**
+   * Returns the remedy of confirming a host as fenced, which frees its disks sooner.
+   *
+   * @param operand the host as {@link ShellWord#ofHost} names it
+   */
+  public static Remedy confirmFenced(String operand) {
+    return Remedy.NONE.onlyIf("you know that it is off").run("leasehold fenced", operand);
   }
 
   private static String lost(Problem problem) {

@@ -140,7 +140,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
   private static String remedy(SeenHost seen, View view) {
     boolean isHere = view.run(seen).isPresent() || view.wasDaemons(seen);
     boolean isBack = seen.successor(view.hosts()).isPresent();
-    return isHere || isBack || seen.liveness() == Liveness.DEAD ? "" : seen.fenced();
+    return isHere || isBack || seen.liveness() == Liveness.DEAD ? "" : seen.fenced(view.hosts());
   }
 
   /**

@@ -7,7 +7,6 @@ import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.OutageTerms;
-import dev.leasehold.ondisk.ShellWord;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -153,7 +152,7 @@ final class DeltaAcquire {
               + ", which is unresponsive, but leases in this lockspace never expire; make sure that"
               + " none of its guests runs any more, then confirm that: leasehold"
               + " fenced "
-              + ShellWord.ofHost(HostNames.displayName(record.resourceName()), own.hostId())
+              + own.hostId()
               + " (sanlock client set_host if it is no lockspace of libvirt's disks)");
     }
   }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ondisk;
 
+import java.util.stream.Stream;
+
 /**
  * Quotes names for use in shell commands. Administrators copy the commands that our messages
  * suggest, and anyone who can write to the storage can choose the names of hosts and guests in
@@ -24,9 +26,15 @@ public final class ShellWord {
     return "'" + text.replace("'", "'\\''") + "'";
   }
 
-  /** A shell word for a host: its name, or its host id if the name has unusual characters. */
-  public static String ofHost(String name, long hostId) {
-    return isHost(name) ? name : Long.toString(hostId);
+  /**
+   * A shell word for a host: its name, or its host id if the name has unusual characters or does
+   * not belong to exactly one host id. A host may leave a host id behind at each power cut.
+   *
+   * @param names the host name of each host id that is in use
+   */
+  public static String ofHost(String name, long hostId, Stream<String> names) {
+    boolean isUnique = names.filter(name::equalsIgnoreCase).count() == 1;
+    return isUnique && isHost(name) ? name : Long.toString(hostId);
   }
 
   /** Whether the name is a plain host name, which needs no quoting. */

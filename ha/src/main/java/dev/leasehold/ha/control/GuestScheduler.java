@@ -522,7 +522,12 @@ public final class GuestScheduler {
         .findFirst()
         .map(it ->
             "guest %s on host %s may still hold it. That host puts the file back within a minute. If that host is powered off, run: leasehold fenced %s"
-                .formatted(it.guest().name(), it.run().host(), StartAdvice.hostOperand(it)));
+                .formatted(
+                    it.guest().name(),
+                    it.run().host(),
+                    hosts
+                        .map(known -> StartAdvice.hostOperand(it, known))
+                        .orElse(Long.toString(it.run().member().hostId()))));
   }
 
   /** Notes that this host may soon stop the guests of a store that is in an outage. */

@@ -364,7 +364,7 @@ public record GuestMachine(GuestView view) {
   private Decision lostWhileStopping(GuestRecord record, Liveness liveness) {
     return isEndProven(record, liveness)
         ? Decision.of(STOPPED, PLAIN).withAction(Action.RECORD_WISHED_STOP)
-        : Decision.of(UNKNOWN, STOP_UNPROVEN, record.run().host(), StartAdvice.hostOperand(record));
+        : Decision.of(UNKNOWN, STOP_UNPROVEN, record.run().host(), hostOperand(record));
   }
 
   /**
@@ -470,9 +470,12 @@ public record GuestMachine(GuestView view) {
         : Decision.of(UNKNOWN, reason);
   }
 
-  private static Decision waitingForFencing(GuestRecord record) {
-    return Decision.of(
-        WAITING_FOR_FENCING, NOT_FENCED, record.run().host(), StartAdvice.hostOperand(record));
+  private Decision waitingForFencing(GuestRecord record) {
+    return Decision.of(WAITING_FOR_FENCING, NOT_FENCED, record.run().host(), hostOperand(record));
+  }
+
+  private String hostOperand(GuestRecord record) {
+    return StartAdvice.hostOperand(record, cluster().hosts());
   }
 
   /** The guest has crashed, or has ended with its host, and was not to be restarted then. */
@@ -492,7 +495,7 @@ public record GuestMachine(GuestView view) {
           default -> LOST_WITHOUT_HA;
         },
         hasHa(record) ? when : "",
-        StartAdvice.of(record, liveness));
+        StartAdvice.of(record, liveness, cluster().hosts()));
   }
 
   /** Returns when the leases of a guest on an unresponsive host expire. */

@@ -240,7 +240,7 @@ public final class RestartRules {
   }
 
   private String startAdvice() {
-    return StartAdvice.of(record, liveness());
+    return StartAdvice.of(record, liveness(), hosts());
   }
 
   /**
@@ -583,7 +583,8 @@ public final class RestartRules {
     if (liveness() == Liveness.REPLACED) {
       return blocked(REPLACED_NOT_FENCED, startAdvice());
     }
-    return Decision.of(WAITING_FOR_FENCING, NOT_FENCED, other, StartAdvice.hostOperand(record))
+    String operand = StartAdvice.hostOperand(record, hosts());
+    return Decision.of(WAITING_FOR_FENCING, NOT_FENCED, other, operand)
         .during(downtime.blockedAt(host.nanos(), REPORT_DELAY));
   }
 

@@ -2,6 +2,7 @@
 package dev.leasehold.ha.rules;
 
 import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.ha.record.Definition;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestRecord.Run;
@@ -25,12 +26,12 @@ public final class StartAdvice {
    *
    * @param liveness that of the guest's last host
    */
-  static String of(GuestRecord record, Liveness liveness) {
+  static String of(GuestRecord record, Liveness liveness, MembershipView hosts) {
     Run run = record.run();
     boolean mayStillRun = RecordedLeases.mayStillRun(record, liveness);
     if (mayStillRun && liveness == Liveness.DEAD) {
       return "host %s has no watchdog, so the guest may still run there. Once its power is off, run: leasehold fenced %s"
-          .formatted(run.host(), hostOperand(record));
+          .formatted(run.host(), hostOperand(record, hosts));
     }
     if (mayStillRun) {
       return "host %s has no watchdog, so the guest may still run there; if that host is off, or has booted since, %s"
@@ -65,7 +66,7 @@ public final class StartAdvice {
   }
 
   /** Returns the operand that names a guest's host in {@code leasehold fenced}. */
-  public static String hostOperand(GuestRecord record) {
-    return ShellWord.ofHost(record.run().host(), record.run().member().hostId());
+  public static String hostOperand(GuestRecord record, MembershipView hosts) {
+    return hosts.hostOperand(record.run().host(), record.run().member());
   }
 }

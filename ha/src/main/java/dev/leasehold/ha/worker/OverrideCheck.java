@@ -13,7 +13,6 @@ import dev.leasehold.ha.rules.ClusterSnapshot;
 import dev.leasehold.ha.rules.LeaseEvidence;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.HolderNote;
-import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -198,7 +197,7 @@ final class OverrideCheck {
     String host = holder.host();
     String fence =
         "Once its power is off, run: leasehold fenced "
-            + ShellWord.ofHost(host, holder.member().hostId());
+            + snapshot.hosts().hostOperand(host, holder.member());
     boolean isReset =
         holder.member().equals(record.run().member())
             ? record.run().watchdog()

@@ -385,7 +385,7 @@ class GuestMachineTest {
   private MembershipView hosts() {
     Map<Member, Liveness> all = new HashMap<>(liveness);
     all.put(me, ALIVE);
-    return new MembershipView(me, all);
+    return new MembershipView(me, all, List.of());
   }
 
   // ---- the controller ----

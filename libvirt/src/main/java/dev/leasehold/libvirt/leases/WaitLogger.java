@@ -7,7 +7,6 @@ import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.OwnerWait;
 import dev.leasehold.ondisk.HostNames;
-import dev.leasehold.ondisk.ShellWord;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -57,7 +56,7 @@ final class WaitLogger implements AcquireProgress {
             + " (in "
             + left.toSeconds()
             + " s); if you know that it is off: leasehold fenced "
-            + ShellWord.ofHost(host, wait.leader().ownerId()));
+            + wait.leader().ownerId());
   }
 
   @Override

@@ -26,8 +26,10 @@ import java.util.StringJoiner;
  * guests. It says what the states of those guests are, and nothing about what has happened to them.
  *
  * @param guests the host's guests that neither run nor were stopped on purpose
+ * @param operand names the host in {@code leasehold fenced}
  */
-public record HostAbsent(String id, Absence host, List<Guest> guests, List<Problem> details)
+public record HostAbsent(
+    String id, Absence host, List<Guest> guests, List<Problem> details, String operand)
     implements Incident {
 
   /** Names the fact that the holder of a delta lease is absent; see {@link #news}. */
@@ -164,7 +166,7 @@ public record HostAbsent(String id, Absence host, List<Guest> guests, List<Probl
               ? Remedy.NONE
                   .onlyIf("no other copy of that machine runs")
                   .run("leasehold fenced", Long.toString(hostId))
-              : ProblemText.confirmFenced(host.name(), hostId));
+              : ProblemText.confirmFenced(operand));
     }
     if (!stayingDown().isEmpty()) {
       return Optional.of(

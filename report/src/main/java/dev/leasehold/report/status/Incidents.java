@@ -7,6 +7,7 @@ import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.ha.rules.GuestState;
 import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Absence;
 import dev.leasehold.report.Report.Guest;
@@ -293,15 +294,23 @@ public final class Incidents {
         .toList();
   }
 
+  private HostAbsent hostAbsent(
+      String id, Absence host, List<Guest> guests, List<Problem> details) {
+    Stream<String> names =
+        report.stream().flatMap(it -> it.hosts().stream()).map(Report.Host::name);
+    String operand = ShellWord.ofHost(host.name(), host.member().hostId(), names);
+    return new HostAbsent(id, host, guests, details, operand);
+  }
+
   private Incident incident(String id, List<Problem> urgentFirst) {
     List<Problem> details =
         urgentFirst.stream().sorted(Comparator.comparingInt(it -> depthOf(it, id))).toList();
     if (absences.containsKey(id)) {
-      return new HostAbsent(id, absences.get(id), stranded.getOrDefault(id, List.of()), details);
+      return hostAbsent(id, absences.get(id), stranded.getOrDefault(id, List.of()), details);
     }
     Problem cause = details.getFirst();
     return switch (typeOf(cause)) {
-      case HOST_ABSENT -> new HostAbsent(id, absenceIn(cause), List.of(), details);
+      case HOST_ABSENT -> hostAbsent(id, absenceIn(cause), List.of(), details);
       case STORAGE_AWAY ->
           new Incident.StorageAway(
               id,

@@ -362,9 +362,21 @@ public record SeenHost(
     return isUnresponsive() && isByTime ? " (" + age.free("its disks are free", now) + ")" : "";
   }
 
-  /** Returns the advice to confirm this host as fenced, which frees its disks sooner. */
-  public String fenced() {
-    return ProblemText.confirmFenced(name(), hostId).text();
+  /**
+   * Returns the advice to confirm this host as fenced, which frees its disks sooner.
+   *
+   * @param hosts all hosts of the lockspace
+   */
+  public String fenced(List<SeenHost> hosts) {
+    return ProblemText.confirmFenced(operand(hosts)).text();
+  }
+
+  /** Names this host in {@code leasehold fenced}. */
+  private String operand(List<SeenHost> hosts) {
+    return ShellWord.ofHost(
+        name(),
+        hostId,
+        hosts.stream().filter(it -> it.liveness != Liveness.LEFT).map(SeenHost::name));
   }
 
   /**
@@ -385,7 +397,7 @@ public record SeenHost(
             + (start.isEmpty() ? "" : ", then " + start);
     String fencing = ". If it has no watchdog, its disks stay taken until: leasehold fenced ";
     if (successor(hosts).isEmpty()) {
-      return off + fencing + ShellWord.ofHost(name(), hostId);
+      return off + fencing + operand(hosts);
     }
     return "if that is the same host, %s; else %s%s%s"
         .formatted(start.isEmpty() ? "nothing is to be done" : start, off, fencing, hostId);
@@ -424,7 +436,9 @@ public record SeenHost(
             .because(describeUnresponsive(free, hosts, now))
             .withSeverity(age.isLost() ? Severity.CRITICAL : Severity.WARNING)
             .with(Field.HOST_ID, hostId)
-            .with(Field.REMEDY, age.isDead() ? afterDeath(start, hosts) : isBack ? "" : fenced()));
+            .with(
+                Field.REMEDY,
+                age.isDead() ? afterDeath(start, hosts) : isBack ? "" : fenced(hosts)));
   }
 
   /**

@@ -16,6 +16,7 @@ import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.Report.Guest.Ha;
 import dev.leasehold.report.status.Headline.Level;
 import dev.leasehold.report.verdict.LeaseUsage;
+import java.math.BigInteger;
 import java.time.Instant;
 import java.util.EnumSet;
 import java.util.List;
@@ -245,6 +246,21 @@ class HeadlineTest {
         headline(GuestState.RUNNING, Ha.ON, here, there.with(Field.REPORTED_BY, "kvm2"));
     assertThat(headline.level()).isEqualTo(Level.WARNING);
     assertThat(headline.line()).contains("on kvm2: an outage").doesNotContain("more problem");
+  }
+
+  @Test
+  void aHostThatHasLeftAHostIdBehindIsFencedByItsPresentId() {
+    Report.Builder report = cluster(GuestState.WAITING_FOR_FENCING, Ha.ON);
+    report.addAbsence(absence(Absence.Kind.DOWN, List.of()));
+    report.addHost(new Report.Host(2, BigInteger.ONE, "kvm2", "1", false, 60, 0));
+    assertThat(firstRemedy(report)).endsWith(": leasehold fenced kvm2");
+    report.addHost(new Report.Host(3, BigInteger.ONE, "kvm2", "1", false, 60, 0));
+    assertThat(firstRemedy(report)).endsWith(": leasehold fenced 2");
+  }
+
+  private static String firstRemedy(Report.Builder report) {
+    Incidents incidents = new Incidents(List.of(), Optional.of(report.build()));
+    return incidents.all().getFirst().remedy().orElseThrow().text();
   }
 
   @Test

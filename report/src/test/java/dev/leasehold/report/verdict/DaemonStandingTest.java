@@ -144,9 +144,6 @@ class DaemonStandingTest {
   /** Who copies an advised command runs nothing that another host has written. */
   @Test
   void namesInCommandsAreNoCommands() {
-    assertThat(ProblemText.confirmFenced("kvm7", 9).text()).endsWith(": leasehold fenced kvm7");
-    assertThat(ProblemText.confirmFenced("kvm7; reboot", 9).text())
-        .endsWith(": leasehold fenced 9");
     assertThat(HostStanding.endPaused("$(reboot)"))
         .contains("leasehold guests '$(reboot)' --end-copy");
   }

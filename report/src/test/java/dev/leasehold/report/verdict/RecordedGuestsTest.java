@@ -102,6 +102,16 @@ class RecordedGuestsTest {
   }
 
   @Test
+  void aHostIsFencedByItsIdWhileAnotherHostIdHasItsName() {
+    SeenHost host = kvm1(Liveness.DEAD, 200);
+    SeenHost twin = new SeenHost(3, "kvm1", 1, 9, 10, Liveness.DEAD, host.age(), Optional.empty());
+    SeenHost left = new SeenHost(3, "kvm1", 1, 0, 10, Liveness.LEFT, host.age(), Optional.empty());
+    assertThat(host.fenced(List.of(host, twin))).endsWith("leasehold fenced 1");
+    assertThat(host.afterDeath("", List.of(host, twin))).endsWith("leasehold fenced 1");
+    assertThat(host.fenced(List.of(host, left))).endsWith("leasehold fenced kvm1");
+  }
+
+  @Test
   void theDeadLeaseOfAForgottenGuestIsNoAlarmUnlessAnotherGuestHasItsName() {
     report.addDeletedGuest("web");
     assertThat(status(kvm1(Liveness.DEAD, 200), "web")).isEmpty();

@@ -237,7 +237,7 @@ class StatusOutputsTest {
           .satisfies(host -> assertThat(host.get("own")).isEqualTo(true));
 
       // The former host id had no watchdog, so it must be fenced first.
-      assertThat(two.start("web1", two.process(), disk)).endsWith("leasehold fenced kvm1");
+      assertThat(two.start("web1", two.process(), disk)).endsWith("leasehold fenced 1");
       machine.start("fenced", "1", "--yes", "--lease-dir", box.leases().toString()).expect(0);
       assertThat(two.start("web1", two.process(), disk)).isEmpty();
       assertThat(all.assertAllShow("protected: guest web1", 0, true))

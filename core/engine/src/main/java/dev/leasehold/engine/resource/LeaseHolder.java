@@ -3,7 +3,6 @@ package dev.leasehold.engine.resource;
 
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.ErrorCode;
-import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneId;
@@ -74,9 +73,8 @@ public record LeaseHolder(
     if (refusal == ErrorCode.ACQUIRE_OWNED_RETRY) {
       return "; that host is unresponsive, but is not yet known to be dead";
     }
-    String advice =
-        ". Once its power is off, run: leasehold fenced "
-            + ShellWord.ofHost(hostName.orElse(""), hostId);
+    // Another host id may have the same name.
+    String advice = ". Once its power is off, run: leasehold fenced " + hostId;
     if (refusal == ErrorCode.ACQUIRE_OWNED_NO_TIMEOUT) {
       return "; that host is unresponsive and has no watchdog, so it may still write" + advice;
     }

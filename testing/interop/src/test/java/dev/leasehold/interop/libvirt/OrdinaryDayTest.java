@@ -113,7 +113,8 @@ class OrdinaryDayTest {
     // No other host can know that the guard has ended the guest.
     day.lab().await("b", "the guest's end", () -> day.lab().state("a", "web").equals("shut off"));
     assertThat(day.lab().start("b", "web").failed().output())
-        .contains(InUse.byGuest("web"), "has no watchdog", "leasehold fenced laba");
+        .contains(InUse.byGuest("web"), "has no watchdog")
+        .containsPattern("leasehold fenced [0-9]");
     day.lab().leasehold("b", "fenced", "--yes", "laba").succeeded();
     day.lab().start("b", "web").succeeded();
     day.awaitWrites("b", "web");
