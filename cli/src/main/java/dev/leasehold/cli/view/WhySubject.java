@@ -362,10 +362,10 @@ record WhySubject(LeaseDirectory directory, String operand, String lease, Option
 
   /**
    * A clause that says on which host the guest ran last, after a semicolon; empty if that is not
-   * known.
+   * known, or if the guest has never run.
    */
   static String lastHost(Optional<GuestRecord> lastRun, Instant now) {
-    if (lastRun.isEmpty() || !lastRun.get().isListed()) {
+    if (lastRun.isEmpty() || !lastRun.get().isListed() || !lastRun.get().hasRun()) {
       return "";
     }
     GuestRecord.Run run = lastRun.get().run();

@@ -6,8 +6,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.lease.Member;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 class WhyCommandTest {
@@ -36,6 +40,13 @@ class WhyCommandTest {
     assertThat(WhyCommand.problemsOf("web1", all)).isEmpty();
     assertThat(WhyCommand.problemsOf("/a", all).getFirst().line())
         .startsWith("NOT PROTECTED: the image /a of guest db was removed");
+  }
+
+  @Test
+  void aGuestThatHasNeverRunHasNoLastHost() {
+    GuestRecord unrun = GuestRecord.unrun(new UUID(0, 1), "m1", "kvm1", new Member(1, 1));
+    assertThat(unrun.isListed()).isTrue();
+    assertThat(WhySubject.lastHost(Optional.of(unrun), Instant.EPOCH)).isEmpty();
   }
 
   @Test
