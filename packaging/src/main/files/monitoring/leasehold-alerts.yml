@@ -34,7 +34,7 @@ groups:
         expr: max by (lockspace, host) (leasehold_host_missing{state="dead"}) > 0 unless on (host) leasehold_host_offline
         labels: {severity: critical}
         annotations:
-          summary: 'host {{ $labels.host }} is dead, and its disks are free; run leasehold status to see which of its guests are down, and what to do'
+          summary: 'host {{ $labels.host }} is dead; run leasehold status to see which of its guests are down, and what to do'
           runbook: docs/guide/troubleshooting.md, host_dead
       # The remaining rules are about single events and trends, which are not in the list of problems.
       - alert: LeaseholdLeaseTakenOver

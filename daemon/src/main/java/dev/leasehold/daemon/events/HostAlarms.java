@@ -235,7 +235,7 @@ public final class HostAlarms {
               .map(it -> " (a host of that name is alive, as host id " + it.hostId() + ")")
               .orElse("");
       String message =
-          "%s is down, and its disks are free; \"leasehold status\" says which of its guests are down, and what to do%s"
+          "%s is down; \"leasehold status\" says which of its guests are down, and what to do%s"
               .formatted(who, namesake);
       events.add(EventName.HOST_DEAD, lockspace, facts, message + deaths.note(""));
     }

@@ -79,7 +79,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, lockspace: LS, host: kvm3}
             exp_annotations:
-              summary: host kvm3 is dead, and its disks are free; run leasehold status to see which of its guests are down, and what to do
+              summary: host kvm3 is dead; run leasehold status to see which of its guests are down, and what to do
               runbook: docs/guide/troubleshooting.md, host_dead
       - {alertname: LeaseholdHostDead, eval_time: 11m, exp_alerts: []}
 

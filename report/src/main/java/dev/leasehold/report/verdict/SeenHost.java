@@ -300,6 +300,7 @@ public record SeenHost(
    */
   public String describeUnresponsive(String free, List<SeenHost> hosts, Instant now) {
     return age.describeUnresponsive(free, now)
+        + expiryCondition()
         + successor(hosts)
             .map(one -> "; a host of that name has joined since, as host id " + one.hostId)
             .orElse("");
@@ -358,8 +359,21 @@ public record SeenHost(
    * Says, for a table, when others can take an unresponsive host's disks; empty for other hosts.
    */
   public String free(Instant now) {
-    boolean isByTime = age.deadAfter() != 0 && age.deadAfter() != HostAge.NEVER;
-    return isUnresponsive() && isByTime ? " (" + age.free("its disks are free", now) + ")" : "";
+    return isUnresponsive() && hasExpiryTime()
+        ? " (" + age.free("its disks are free", now) + expiryCondition() + ")"
+        : "";
+  }
+
+  private boolean hasExpiryTime() {
+    return age.deadAfter() != 0 && age.deadAfter() != HostAge.NEVER;
+  }
+
+  /**
+   * Qualifies the time at which the host's disks are free. A daemon's leases expire only if it has
+   * a watchdog, which its delta lease does not say. Those of a run always expire.
+   */
+  private String expiryCondition() {
+    return hasExpiryTime() && !HostNames.isRun(signed) ? " if the host has a watchdog" : "";
   }
 
   /**
@@ -380,8 +394,7 @@ public record SeenHost(
   }
 
   /**
-   * Says what to do about the disks of a dead host. Its leases expire only if it has a watchdog,
-   * which its delta lease does not say.
+   * Says what to do about the disks of a dead host.
    *
    * @param start the advice on how to start the guests; may be empty
    * @param hosts all hosts of the lockspace
@@ -395,12 +408,16 @@ public record SeenHost(
             + Printable.line(name())
             + " is off"
             + (start.isEmpty() ? "" : ", then " + start);
-    String fencing = ". If it has no watchdog, its disks stay taken until: leasehold fenced ";
+    String fencing =
+        HostNames.isRun(signed)
+            ? ""
+            : ". If it has no watchdog, its disks stay taken until: leasehold fenced "
+                + operand(hosts);
     if (successor(hosts).isEmpty()) {
-      return off + fencing + operand(hosts);
+      return off + fencing;
     }
-    return "if that is the same host, %s; else %s%s%s"
-        .formatted(start.isEmpty() ? "nothing is to be done" : start, off, fencing, hostId);
+    return "if that is the same host, %s; else %s%s"
+        .formatted(start.isEmpty() ? "nothing is to be done" : start, off, fencing);
   }
 
   /**

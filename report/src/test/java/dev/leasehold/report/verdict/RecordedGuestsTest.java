@@ -102,6 +102,18 @@ class RecordedGuestsTest {
   }
 
   @Test
+  void onlyTheDisksOfARunAreFreeWithoutAWatchdog() {
+    for (SeenHost host : List.of(kvm1(Liveness.UNRESPONSIVE, 60), kvm1(Liveness.DEAD, 200))) {
+      assertThat(status(host, "plain")).containsPattern("free .*:\\d\\d if the host has a watchdog");
+      assertThat(host.free(NOW)).endsWith(" if the host has a watchdog)");
+    }
+    HostAge dead = kvm1(Liveness.DEAD, 200).age();
+    SeenHost run =
+        new SeenHost(1, "kvm1.0123456789ab", 1, 1000, 10, Liveness.DEAD, dead, Optional.empty());
+    assertThat(status(run, "plain")).contains("are free since").doesNotContain("watchdog");
+  }
+
+  @Test
   void aHostIsFencedByItsIdWhileAnotherHostIdHasItsName() {
     SeenHost host = kvm1(Liveness.DEAD, 200);
     SeenHost twin = new SeenHost(3, "kvm1", 1, 9, 10, Liveness.DEAD, host.age(), Optional.empty());
