@@ -2,6 +2,7 @@
 package dev.leasehold.cli.view;
 
 import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.HolderLine;
@@ -18,6 +19,7 @@ import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.verdict.SeenHost;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -204,13 +206,30 @@ public final class StatusText {
     if (view.fault().isPresent() && !view.directory().isDefault()) {
       return heldHere(view);
     }
-    List<LeaseLine> leases = view.leases(true);
+    List<LeaseLine> leases = new ArrayList<>();
+    int unnamed = 0;
+    for (LeaseLine lease : view.leases(true)) {
+      // The row of a disk's path stands for the free leases of its identity. Without a guest's
+      // note, they cannot be told from other leases that are known only by their digests.
+      boolean isFree = view.state(lease) == LeaseState.FREE;
+      if (isFree && lease.identityOf().isPresent()) {
+        continue;
+      }
+      if (isFree && lease.disk().isEmpty() && !LeaseName.isNamed(lease.name())) {
+        unnamed++;
+      } else {
+        leases.add(lease);
+      }
+    }
     long free = leases.stream().filter(one -> view.state(one) == LeaseState.FREE).count();
     int unread = view.store().leaseCount() - view.store().leases().size();
     String summary =
-        "leases: %s, of these free: %s%s%n"
+        "leases: %s, of these free: %s%s%s%n"
             .formatted(
-                leases.size(), free, unread > 0 ? "; " + unread + " more were not read" : "");
+                leases.size(),
+                free,
+                unnamed > 0 ? "; free and without a known disk: " + unnamed : "",
+                unread > 0 ? "; " + unread + " more were not read" : "");
     return leaseTable(view, leases, summary);
   }
 

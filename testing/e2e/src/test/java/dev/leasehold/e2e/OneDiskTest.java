@@ -2,6 +2,7 @@
 package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.testkit.InUse;
@@ -174,6 +175,12 @@ class OneDiskTest {
       assertThat(other.err()).contains("" + link, "" + disk, "--identity path");
       box.run("--identity", "path", "--disk", link.toString(), "--", "true").expect(0);
       assertThat(box.leases().resolve(Disk.leaseName(link.toString()))).exists();
+      // The disk has a second lease, for its resolved path.
+      String leases = box.leases().toString();
+      assertThat(box.start("status", "--all", "--lease-dir", leases).expect(0).out().lines())
+          .filteredOn(line -> line.startsWith("free "))
+          .singleElement(STRING)
+          .contains(link.toString());
       box.run("--identity", "canonical", "--disk", link.toString(), "--", "true").expect(0);
       assertThat(box.leases().resolve(Disk.leaseName(disk.toString()))).exists();
     }
