@@ -232,7 +232,7 @@ public final class ProblemText {
           new Words(
               "NO WATCHDOG resets this host if its storage fails and a guest hangs, which may then"
                   + " write over another host's data",
-              Remedy.of("load a driver").run("modprobe softdog"));
+              Remedy.of("find the cause and its remedy").run(CHECK));
       case GUEST_WITHOUT_LEASES -> withoutLeases(List.of(problem));
       case DISK_WITHOUT_LEASE ->
           new Words(

@@ -119,7 +119,7 @@ class StatusVerdictTest {
       assertThat(host.start("web1", host.process(), box.disk("a.img"))).isEmpty();
       assertThat(verdict(box, "WATCHDOG"))
           .startsWith("protected, but NO WATCHDOG resets this host if ")
-          .contains("; load a driver: modprobe softdog\n");
+          .contains("; find the cause and its remedy: leasehold check\n");
       box.pollUntilResult(out -> out.startsWith("protected, but"), status(box)).expect(0);
       box.pollUntilResult(out -> out.contains("WARNING"), status(box, "--monitor")).expect(1);
     }
