@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
-import dev.leasehold.ondisk.LeaseException;
-import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
@@ -11,6 +9,8 @@ import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.host.Share;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.SafeText;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;

@@ -52,14 +52,13 @@ public final class RuntimeWatchdog {
   private void query() {
     AtomicBoolean hasFailed = new AtomicBoolean();
     Optional<String> device =
-        WatchdogUsers.deviceOfSystemd(
-            argv -> {
-              Optional<List<String>> lines = programs.run(argv);
-              if (lines.isEmpty()) {
-                hasFailed.set(true);
-              }
-              return lines;
-            });
+        WatchdogUsers.deviceOfSystemd(argv -> {
+          Optional<List<String>> lines = programs.run(argv);
+          if (lines.isEmpty()) {
+            hasFailed.set(true);
+          }
+          return lines;
+        });
     if (!hasFailed.get()) {
       wanted = device;
     }

@@ -60,11 +60,14 @@ record GuestFetcher(
     Virsh there = libvirtOf.apply(host);
     try {
       if (there.hasSavedMemory(record.uuid())) {
-        return Optional.of("it has saved memory on host %s; start it there, and then migrate it".formatted(host));
+        return Optional.of(
+            "it has saved memory on host %s; start it there, and then migrate it".formatted(host));
       }
       return recorded.containsAll(there.snapshotNames(record.uuid()))
           ? Optional.empty()
-          : Optional.of("it has snapshots on host %s that its record lacks; try again in a minute".formatted(host));
+          : Optional.of(
+              "it has snapshots on host %s that its record lacks; try again in a minute"
+                  .formatted(host));
     } catch (LibvirtException e) {
       return Optional.empty(); // That host keeps a copy of the list, and saved memory for 30 days.
     }

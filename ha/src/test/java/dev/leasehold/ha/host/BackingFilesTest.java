@@ -333,8 +333,7 @@ class BackingFilesTest {
     assertThat(atHotPlug(image)).isPresent();
     Files.writeString(base, "# Disk DescriptorFile");
     assertThat(atHotPlug(image).orElseThrow()).contains("(vmdk)");
-    Files.write(
-        image, ByteBuffer.wrap(Files.readAllBytes(image)).putLong(8, 60_000).array());
+    Files.write(image, ByteBuffer.wrap(Files.readAllBytes(image)).putLong(8, 60_000).array());
     assertThat(atHotPlug(image).orElseThrow()).contains("unclear name");
   }
 

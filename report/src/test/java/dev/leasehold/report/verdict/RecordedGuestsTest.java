@@ -104,7 +104,8 @@ class RecordedGuestsTest {
   @Test
   void onlyTheDisksOfARunAreFreeWithoutAWatchdog() {
     for (SeenHost host : List.of(kvm1(Liveness.UNRESPONSIVE, 60), kvm1(Liveness.DEAD, 200))) {
-      assertThat(status(host, "plain")).containsPattern("free .*:\\d\\d if the host has a watchdog");
+      assertThat(status(host, "plain"))
+          .containsPattern("free .*:\\d\\d if the host has a watchdog");
       assertThat(host.free(NOW)).endsWith(" if the host has a watchdog)");
     }
     HostAge dead = kvm1(Liveness.DEAD, 200).age();

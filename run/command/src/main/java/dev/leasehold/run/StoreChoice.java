@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
-import java.io.File;
 import dev.leasehold.cluster.OneStorePerShare;
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
@@ -24,6 +23,7 @@ import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.report.hostdaemon.DaemonAnswer;
 import dev.leasehold.report.hostdaemon.DaemonReader;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
+import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -89,7 +89,8 @@ final class StoreChoice {
     return TimedFileAccess.call(
         () -> {
           String[] names = new File(directory.path()).list();
-          return names != null && OneStorePerShare.hasOnlyNamedLeases(directory.store(), List.of(names));
+          return names != null
+              && OneStorePerShare.hasOnlyNamedLeases(directory.store(), List.of(names));
         },
         false);
   }

@@ -29,7 +29,15 @@ class StoreOfHostTest {
           .contains("their leases in " + box.leases(), "--second-store");
       assertThat(typo).isEmptyDirectory();
       box.startWith(
-              conf, "run", "--lease-dir", "" + typo, "--io-timeout", "1", "--lease", "job", "--",
+              conf,
+              "run",
+              "--lease-dir",
+              "" + typo,
+              "--io-timeout",
+              "1",
+              "--lease",
+              "job",
+              "--",
               "true")
           .expect(0);
       assertThat(box.startWith(conf, mistyped).expect(78).err())

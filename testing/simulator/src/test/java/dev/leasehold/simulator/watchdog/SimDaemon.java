@@ -103,7 +103,8 @@ final class SimDaemon implements JournalStore, HostWatchdog.Publication {
             new SimGuard.Link(host, tasks, this::step),
             host.wdmd.linkFor(this::step),
             new Chip.Port(host.chips, this),
-            path -> host.chips.stream().anyMatch(it -> it.path.equals(path) && it.isWantedBySystemd),
+            path ->
+                host.chips.stream().anyMatch(it -> it.path.equals(path) && it.isWantedBySystemd),
             run,
             host.clock,
             tasks,
