@@ -224,7 +224,7 @@ public final class ImageHeader {
     while (at + Long.BYTES <= HEADER_BYTES) {
       int type = bytes.getInt((int) at);
       if (type == 0) {
-        return texts;
+        return List.copyOf(texts);
       }
       long length = Integer.toUnsignedLong(bytes.getInt((int) at + Integer.BYTES));
       at += Long.BYTES;

@@ -123,7 +123,8 @@ class OpenImagesTest {
 
   @Test
   void aDataFileThatOnlyTheHeaderNamesKeepsTheGuestFromMoving() throws IOException {
-    Files.write(dir.resolve("top"), ByteBuffer.allocate(104).putInt(4, 3).putLong(72, 4).array());
+    ByteBuffer header = ByteBuffer.allocate(104).putInt(0, 0x514649fb).putInt(4, 3).putLong(72, 4);
+    Files.write(dir.resolve("top"), header.array());
     assertThat(refusal().orElseThrow()).contains("keeps its data in another file");
   }
 }
