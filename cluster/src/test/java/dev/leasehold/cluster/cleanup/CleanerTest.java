@@ -272,7 +272,10 @@ class CleanerTest {
           LeaseDir.claims(cleaner).stream().map(claim -> new Counted(claim, now, max)).toList();
       cleanup.remove(LeaseDir.hostId(cleaner), claims, done -> {});
       assertThat(max.get()).as("claims at one time").isBetween(2, Cleaner.WIDTH);
-      assertThat(cleanup.report().count(Outcome.REMOVED)).isEqualTo(files);
+      assertThat(cleanup.report().items())
+          .hasSize(files)
+          .filteredOn(it -> it.outcome() != Outcome.REMOVED)
+          .isEmpty();
     }
   }
 
