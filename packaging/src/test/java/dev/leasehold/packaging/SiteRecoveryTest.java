@@ -180,13 +180,13 @@ class SiteRecoveryTest {
   @Order(4)
   void afterARollbackAGuestGetsTheDefinitionAndTheVariablesOfItsDisk() throws Exception {
     // The lockspace keeps its inode, as in a rollback of ZFS.
-    kvm1.ok(
-        """
-        set -e; cd /mnt/share/snapshot
-        mv leases/__LIBVIRT__DISKS__ ..; dd if=../__LIBVIRT__DISKS__ of=/srv/nas/leases/__LIBVIRT__DISKS__ bs=8M conv=notrunc,fsync
-        """);
+    String rollBack =
+        "dd if=/mnt/share/__LIBVIRT__DISKS__ of=/srv/nas/leases/__LIBVIRT__DISKS__ bs=8M"
+            + " conv=notrunc,fsync";
+    kvm1.ok("mv /mnt/share/snapshot/leases/__LIBVIRT__DISKS__ /mnt/share && " + rollBack);
+    // A renewal may hide this rollback, too.
     for (DebianHost host : List.of(kvm1, kvm2)) {
-      host.until("leasehold status | grep -e --recover");
+      host.until("leasehold status | grep -e --recover || { %s; false; }".formatted(rollBack));
     }
     // A rollback also removes the records and the leases that were written after the snapshot.
     kvm1.ok(
