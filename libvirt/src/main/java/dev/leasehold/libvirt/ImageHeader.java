@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.stream.Stream;
 
 /**
  * The first bytes of a disk image, interpreted by QEMU's specification of the qcow2 format. Anybody
@@ -27,7 +28,10 @@ public final class ImageHeader {
 
   private static final String QCOW2 = "qcow2";
 
-  /** Stands for an image that a header names in a way that QEMU never writes. */
+  /**
+   * The placeholder that ends a chain which cannot be followed, because it is too long or a header
+   * names its backing file ambiguously.
+   */
   private static final Image UNCLEAR = new Image("another file", "unclear name", Optional.empty());
 
   private static final int MAGIC = 0x514649fb;
@@ -63,7 +67,10 @@ public final class ImageHeader {
   /** How much of an image is searched for names, which QEMU writes near the start. */
   private static final int HEADER_BYTES = 8192;
 
-  /** Always {@link #HEADER_BYTES} long, because QEMU reads zeros after the end of a file. */
+  /**
+   * The first {@link #HEADER_BYTES} bytes of the image. A shorter file is padded with zeros, which
+   * is how QEMU reads it.
+   */
   private final ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES);
 
   private ImageHeader(byte[] start) {
@@ -139,6 +146,12 @@ public final class ImageHeader {
     }
     chain.add(UNCLEAR);
     return chain;
+  }
+
+  /** Returns the backing files and data files of a {@link #chain}, without its top image. */
+  public static Stream<Image> filesBelow(List<Image> chain) {
+    return Stream.concat(
+        chain.stream().skip(1), chain.stream().flatMap(it -> it.dataFile().stream()));
   }
 
   private static ImageHeader readIfPresent(String image) throws IOException {

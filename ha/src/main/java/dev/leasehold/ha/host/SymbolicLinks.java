@@ -5,6 +5,7 @@ import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.ha.record.PathLinks;
+import dev.leasehold.libvirt.ImageHeader;
 import dev.leasehold.libvirt.QemuUid;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainXml.Image;
@@ -76,8 +77,7 @@ record SymbolicLinks(Path leases, DiskFacts facts) {
 
   /** The links of the backing files and data files of a chain. */
   List<PathLinks> below(List<Image> chain) {
-    return Stream.concat(
-            chain.stream().skip(1), chain.stream().flatMap(it -> it.dataFile().stream()))
+    return ImageHeader.filesBelow(chain)
         .map(Image::name)
         .filter(name -> name.startsWith("/"))
         .map(this::trace)

@@ -6,13 +6,11 @@ import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.libvirt.ImageHeader;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainStatus;
-import dev.leasehold.libvirt.domain.DomainXml.Image;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 
 /**
  * The backing files and data files that one QEMU process finds by itself, in the headers of the
@@ -53,9 +51,7 @@ final class HeaderFiles {
 
   private static List<String> read(String image) throws LeaseFailure {
     try {
-      List<Image> chain = ImageHeader.chain(image);
-      return Stream.concat(
-              chain.stream().skip(1), chain.stream().flatMap(it -> it.dataFile().stream()))
+      return ImageHeader.filesBelow(ImageHeader.chain(image))
           .map(it -> NetworkDisks.ofTyped(it.name()))
           .filter(name -> name.startsWith("/") || NetworkDisks.is(name))
           .toList();
