@@ -37,7 +37,10 @@ public record OneStorePerShare(HostSystem host, LeaseStore store) {
    */
   private static final String FOUNDING = LinuxHost.PROBE + "founding-";
 
-  /** The directory in which Leasehold's daemons and runs keep their records. sanlock keeps none. */
+  /**
+   * The subdirectory in which the daemon and {@code leasehold run} keep their records. A store that
+   * only sanlock has used lacks it.
+   */
   private static final String RECORDS = ".leasehold";
 
   /**
@@ -150,7 +153,10 @@ public record OneStorePerShare(HostSystem host, LeaseStore store) {
         && !hasHadDaemon(directory, names);
   }
 
-  /** Whether a daemon of Leasehold may have joined a directory, and not only runs. */
+  /**
+   * Whether a Leasehold daemon may have joined a lease directory. False if its lockspace shows only
+   * {@code leasehold run} commands.
+   */
   private static boolean hasHadDaemon(LeaseStore directory, List<String> names) {
     try {
       return names.contains(RECORDS)

@@ -137,7 +137,7 @@ public final class NetworkDisks {
     return OF_GUEST + guest + "/unidentified-disks";
   }
 
-  /** Whether a name is a {@link #standIn}, and so no real disk. */
+  /** Whether a disk name is the placeholder for a guest's unidentified disks ({@link #standIn}). */
   public static boolean isStandIn(String disk) {
     return disk.startsWith(OF_GUEST);
   }

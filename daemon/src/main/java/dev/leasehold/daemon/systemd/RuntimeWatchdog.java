@@ -48,7 +48,10 @@ public final class RuntimeWatchdog {
     return wanted.filter(device -> devices.isSameDevice(device, path)).isPresent();
   }
 
-  /** The last answer stays if systemd gives none, as while it re-executes itself. */
+  /**
+   * Asks systemd which watchdog device it wants. If systemd does not answer, for example while it
+   * re-executes itself, the previous answer is kept.
+   */
   private void query() {
     AtomicBoolean hasFailed = new AtomicBoolean();
     Optional<String> device =

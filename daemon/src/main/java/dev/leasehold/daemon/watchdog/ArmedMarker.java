@@ -14,7 +14,10 @@ final class ArmedMarker {
 
   private final WatchdogPorts ports;
 
-  /** Empty until the first update, because the previous daemon may have left the file. */
+  /**
+   * Whether the marker file exists. It is unknown before the first update, because the previous
+   * daemon may have left the file.
+   */
   private Optional<Boolean> exists = Optional.empty();
 
   private boolean hasWarned;

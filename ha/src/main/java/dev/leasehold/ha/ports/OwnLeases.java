@@ -39,7 +39,8 @@ public final class OwnLeases {
       if (lease.mode() == HoldMode.EXCLUSIVE
           && lease.granted()
           && lease.diskPath().isPresent()
-          // No failover may rely on a lease that does not protect the storage.
+          // The lease for a guest's unidentified disks keeps no other guest off their storage, so a
+          // failover must not rely on it.
           && !NetworkDisks.isStandIn(lease.diskPath().get())
           && StoreAddress.isStore(lockspace)) {
         RecordedLease recorded =

@@ -126,7 +126,10 @@ final class QemuBlockGraph {
     return driver.isEmpty() || OVER_FILE.contains(driver);
   }
 
-  /** Follows the top of a disk or a backing file. Only there QEMU probes a missing format. */
+  /**
+   * Collects the images below the top node of a disk or of a backing file. If such a node names no
+   * driver, QEMU guesses the format from the image, so it may be qcow2.
+   */
   private void followFormat(QemuOptions node, Role role, List<Image> images) {
     follow(node, role, node.get("driver").isEmpty(), images);
   }

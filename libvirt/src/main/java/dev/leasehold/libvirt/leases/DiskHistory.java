@@ -64,7 +64,10 @@ final class DiskHistory {
     this.process = process;
   }
 
-  /** Notes that the process is new, and not one that an earlier daemon may have recorded. */
+  /**
+   * Notes that this daemon has seen the process start. No lease can name it as its last writer yet,
+   * so the first records are written without being read.
+   */
   void processStarts() {
     isUnrecorded = true;
   }

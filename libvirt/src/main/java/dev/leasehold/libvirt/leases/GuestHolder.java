@@ -925,7 +925,7 @@ final class GuestHolder {
    */
   private boolean recordWriter(GuestNeeds needs) {
     if (needs.is(Operation.START) && needs.isStarting() && !hasWritten) {
-      return true; // The start of the CPUs or the end of the job follows, and would have to wait.
+      return true; // Writing now would delay the start. The records are updated when it ends.
     }
     return history.update(needs, leases, hasWritten && (needs.runs() || !memory.hasGaps()));
   }

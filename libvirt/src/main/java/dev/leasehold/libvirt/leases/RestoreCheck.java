@@ -244,8 +244,8 @@ final class RestoreCheck {
 
   /**
    * When an image was last written to, if that may have been without its lease. The release of a
-   * lease follows its holder's last write, so an image that is older than its lease file was not.
-   * Empty if neither that file nor the memory is dated by the image's clock.
+   * lease follows its holder's last write, so an image that is older than its lease file has not
+   * changed since. Empty if neither that file nor the memory is dated by the image's clock.
    */
   private static Optional<Instant> modifiedWithoutLease(
       String disk, Need lease, SavedMemory memory) {

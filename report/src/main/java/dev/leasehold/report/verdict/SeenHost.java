@@ -385,7 +385,10 @@ public record SeenHost(
     return ProblemText.confirmFenced(operand(hosts)).text();
   }
 
-  /** Names this host in {@code leasehold fenced}. */
+  /**
+   * Returns the argument for {@code leasehold fenced}: the host's name, or its host id if the name
+   * is ambiguous or unusual.
+   */
   private String operand(List<SeenHost> hosts) {
     return ShellWord.ofHost(
         name(),

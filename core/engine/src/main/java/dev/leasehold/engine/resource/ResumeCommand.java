@@ -183,7 +183,7 @@ record ResumeCommand(
 
   /**
    * The pending writes to wait for before a lease is touched: those of the previous process to the
-   * lease itself, and those of exited holders that no handle of a holder covers.
+   * lease itself, and those of exited holders whose disks would not be flushed otherwise.
    *
    * @param asked a cache by files, so that each is watched once: lvmlockd has all its leases on one
    *     device
@@ -202,7 +202,8 @@ record ResumeCommand(
 
   /**
    * Whether the lease is for a disk, and has an exited holder whose disks are not all known, for
-   * example because it also had a migration lease. The handle of such a holder only lets time pass.
+   * example because it also had a migration lease. Nothing is flushed for such a holder as a whole,
+   * so each lease must have its own disk flushed.
    */
   private boolean hasUnflushedHolder(LeaseSnapshot lease, Resumption before) {
     return lease.diskPath().isPresent()
