@@ -191,16 +191,21 @@ public record Definition(
     leftovers.putInto(fields);
   }
 
+  /** No upgrade rewrites the record of a stopped guest, so the later fields have defaults. */
   static Definition of(Fields fields) throws DamagedRecordException {
+    Hardware hardware = new Hardware(fields.all("hardware"));
+    Instant edited = fields.get("edited", StoredTime::parse);
     return new Definition(
         fields.get("autostart", Boolean::parseBoolean),
         fields.get("marked", Boolean::parseBoolean),
-        fields.get("presence", Presence::valueOf),
-        fields.text("home"),
+        fields
+            .find("presence", Presence::valueOf)
+            .orElse(hardware.equals(Hardware.UNKNOWN) ? Presence.TRANSIENT : Presence.DEFINED),
+        fields.find("home").orElse(""),
         fields.find("deleted", StoredTime::parse),
-        new Hardware(fields.all("hardware")),
-        fields.get("defined", StoredTime::parse),
-        fields.get("edited", StoredTime::parse),
+        hardware,
+        fields.find("defined", StoredTime::parse).orElse(edited),
+        edited,
         fields.all("unplugged"),
         Leftovers.of(fields));
   }

@@ -586,7 +586,10 @@ public final class GuestStore implements GuestRecords {
       return false;
     }
     Reading now = reader.read(files, first.uuid(), false);
-    boolean isFirst = now.names().equals(Names.NONE) && now.seen().epoch() == 0;
+    boolean isFirst =
+        now.names().equals(Names.NONE)
+            && now.seen().epoch() == 0
+            && !FormerRecord.isOriginOf(now.seen().version());
     if (isFirst) {
       writer.writeDefinition(files, now, first, archive);
       listing.announceChange();

@@ -66,7 +66,7 @@ final class RecordFormat {
         head.get("paused", Boolean::parseBoolean),
         head.get("end", End::valueOf),
         head.find("halt").flatMap(Halt::of),
-        head.get("arrival", Boolean::parseBoolean));
+        head.find("arrival", Boolean::parseBoolean).orElse(false));
   }
 
   static Fields fields(GuestRecord record) {
@@ -111,7 +111,14 @@ final class RecordFormat {
 
   static GuestRecord parse(Fields head) throws DamagedRecordException {
     List<RecordedLease> held = new ArrayList<>();
+    Optional<UnfitReason> unfit = UnfitReason.in(head);
     for (Fields lease : head.items("lease")) {
+      if (lease.find("store").isPresent()) {
+        // A stopped guest keeps its record, which may name a store that the cluster no longer has.
+        // The version of this lease says nothing about a lease of the same name in the lease store.
+        unfit = Optional.of(UnfitReason.ofDisk("it had a lease in a lease store that was removed"));
+        continue;
+      }
       held.add(
           new RecordedLease(
               lease.get("name", RecordFormat::leaseName),
@@ -136,7 +143,7 @@ final class RecordFormat {
             DiskIdentity.allIn(head),
             paths,
             head.text("bound"),
-            UnfitReason.in(head),
+            unfit,
             head.get("digest", Long::parseLong)),
         runIn(head),
         held,

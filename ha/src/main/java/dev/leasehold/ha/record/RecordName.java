@@ -17,9 +17,11 @@ import java.util.regex.Pattern;
 record RecordName(UUID guest, long epoch, String id, Role role) {
   static final String PREFIX = "record-";
 
-  private static final String UNCONVERTED_PREFIX = "guest-";
+  /** The id in the version of a {@link FormerRecord}, whose name has neither epoch nor id. */
+  static final String FORMER_ID = "former";
+
   private static final String GUEST = "([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})";
-  private static final Pattern UNCONVERTED_SHAPE = Pattern.compile(UNCONVERTED_PREFIX + GUEST);
+  private static final Pattern FORMER_SHAPE = Pattern.compile("(guest-|withdrawn-)" + GUEST);
   private static final Pattern SHAPE =
       Pattern.compile(PREFIX + GUEST + "-(0|[1-9][0-9]{0,17})-([0-9a-f]{8})(|-[a-z]+)");
 
@@ -27,55 +29,67 @@ record RecordName(UUID guest, long epoch, String id, Role role) {
   enum Role {
     /** A record with its archive. */
     RECORD(""),
-    /**
-     * A record of version 0.5.0, named {@code guest-UUID}, which is refused unread. Version 0.6.0
-     * has converted such a file only on the guest's last host, and a backup can bring one back.
-     */
-    UNCONVERTED(""),
     /** Names the version that a host had seen before an older record appeared. */
     SEEN("-seen"),
     /** Announces the destination of a migration. */
     ARRIVAL("-arrival"),
     /** An empty file without a seal, which withdraws the guest's record from failover. */
-    WITHDRAWAL("-withdrawn");
+    WITHDRAWAL("-withdrawn"),
+    /** A {@link FormerRecord}, named {@code guest-UUID}. */
+    FORMER("guest-"),
+    /** Withdraws a {@link FormerRecord}, and is named {@code withdrawn-UUID}. */
+    FORMER_WITHDRAWAL("withdrawn-");
 
-    private final String suffix;
+    /** The suffix of the name, or its prefix if the role is one of version 0.5.0. */
+    private final String affix;
 
-    Role(String suffix) {
-      this.suffix = suffix;
+    Role(String affix) {
+      this.affix = affix;
+    }
+
+    boolean isFormer() {
+      return this == FORMER || this == FORMER_WITHDRAWAL;
+    }
+
+    boolean isWithdrawal() {
+      return this == WITHDRAWAL || this == FORMER_WITHDRAWAL;
+    }
+
+    private static Optional<Role> of(String affix) {
+      return Arrays.stream(values()).filter(it -> it.affix.equals(affix)).findFirst();
     }
   }
 
   /** Returns the name of the file in which the given version of a guest's record is stored. */
   static RecordName ofRecord(UUID guest, RecordVersion version) {
-    return new RecordName(guest, version.epoch(), version.id(), Role.RECORD);
+    return version.id().equals(FORMER_ID)
+        ? former(guest, Role.FORMER)
+        : new RecordName(guest, version.epoch(), version.id(), Role.RECORD);
   }
 
-  static RecordName unconverted(UUID guest) {
-    return new RecordName(guest, 0, "", Role.UNCONVERTED);
+  static RecordName former(UUID guest, Role role) {
+    return new RecordName(guest, 0, FORMER_ID, role);
   }
 
   /** Parses a name; empty if it has another shape. */
   static Optional<RecordName> of(String name) {
-    Matcher unconverted = UNCONVERTED_SHAPE.matcher(name);
-    if (unconverted.matches()) {
-      return Optional.of(unconverted(UUID.fromString(unconverted.group(1))));
+    Matcher former = FORMER_SHAPE.matcher(name);
+    if (former.matches()) {
+      return Role.of(former.group(1)).map(role -> former(UUID.fromString(former.group(2)), role));
     }
     Matcher parts = SHAPE.matcher(name);
     if (!parts.matches()) {
       return Optional.empty();
     }
     UUID guest = UUID.fromString(parts.group(1));
-    return Arrays.stream(Role.values())
-        .filter(role -> role != Role.UNCONVERTED && role.suffix.equals(parts.group(4)))
-        .findFirst()
+    return Role.of(parts.group(4))
         .map(role -> new RecordName(guest, Long.parseLong(parts.group(2)), parts.group(3), role));
   }
 
   /** Returns the name as the storage has it. */
   String text() {
-    return role == Role.UNCONVERTED
-        ? UNCONVERTED_PREFIX + guest
-        : PREFIX + guest + "-" + epoch + "-" + id + role.suffix;
+    return role.isFormer()
+        ? role.affix + guest
+        : PREFIX + guest + "-" + epoch + "-" + id + role.affix;
   }
 }

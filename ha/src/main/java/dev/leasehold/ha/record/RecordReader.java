@@ -28,10 +28,6 @@ import java.util.stream.Stream;
 final class RecordReader {
   static final RecordKind SEEN_KIND = new RecordKind("seen", 1);
 
-  private static final String UNCONVERTED =
-      "it has the format of Leasehold 0.5.0 (to convert it with its definition and firmware state,"
-          + " start the guest once on a host with Leasehold 0.6.0)";
-
   /** How often a guest's files are listed while one of them vanishes before it is read. */
   private static final int MAX_LISTINGS = 4;
 
@@ -47,6 +43,11 @@ final class RecordReader {
       return all.stream().filter(it -> it.role() == role).toList();
     }
 
+    /** Returns the files that version 0.5.0 has left. */
+    List<RecordName> former() {
+      return all.stream().filter(it -> it.role().isFormer()).toList();
+    }
+
     /** Returns the highest epoch that the name of a record claims; 0 if there is no record. */
     long epoch() {
       return of(Role.RECORD).stream().mapToLong(RecordName::epoch).max().orElse(0);
@@ -60,7 +61,7 @@ final class RecordReader {
 
     /** Returns the names of all files that can make a host refuse the guest's record. */
     List<String> decisive() {
-      return Stream.concat(of(Role.UNCONVERTED).stream(), candidates().stream())
+      return Stream.concat(of(Role.FORMER).stream(), candidates().stream())
           .map(RecordName::text)
           .toList();
     }
@@ -72,6 +73,11 @@ final class RecordReader {
    * @param archive is empty unless it was asked for
    */
   record Newest(GuestRecord record, GuestArchive archive, RecordVersion version) {
+    /** Whether this is a {@link FormerRecord}. */
+    boolean isFormer() {
+      return version.id().equals(RecordName.FORMER_ID);
+    }
+
     /**
      * Whether this record was written without knowing the last firmware state of its run, which a
      * lower record has. No order can keep both a stop and that state if each has missed the other.
@@ -126,9 +132,14 @@ final class RecordReader {
   /** Lists the files of a guest. Needs no key. */
   Names list(UUID guest) throws IOException {
     List<RecordName> names = new ArrayList<>();
-    RecordName unconverted = RecordName.unconverted(guest);
-    if (SealedFiles.exists(directory, unconverted.text())) {
-      names.add(unconverted);
+    // A former record is looked for first, because it is removed after its successor is written.
+    RecordName former = RecordName.former(guest, Role.FORMER);
+    if (SealedFiles.exists(directory, former.text())) {
+      names.add(former);
+      RecordName withdrawal = RecordName.former(guest, Role.FORMER_WITHDRAWAL);
+      if (SealedFiles.exists(directory, withdrawal.text())) {
+        names.add(withdrawal);
+      }
     }
     names.addAll(namesWithEpoch(guest));
     return new Names(List.copyOf(names));
@@ -193,16 +204,11 @@ final class RecordReader {
     // This comes first, or else a write during this call would make its result look like a replay.
     SerialMemory.Seen seen = memory.seenOf(files, guest);
     Names names = listed.isPresent() ? listed.get() : list(guest);
-    if (!names.of(Role.UNCONVERTED).isEmpty()) {
-      // That file may be newer than any record beside it.
-      return Optional.of(
-          new Reading(names, seen, Optional.empty(), Optional.of(UNCONVERTED), false));
-    }
-    if (names.candidates().isEmpty()) {
+    if (names.decisive().isEmpty()) {
       return Optional.of(new Reading(names, seen, Optional.empty(), Optional.empty(), false));
     }
     try {
-      Optional<Newest> newest = newestOf(files, names.candidates(), withArchive);
+      Optional<Newest> newest = newestOf(files, names, withArchive);
       return newest.isEmpty()
           ? Optional.empty()
           : Optional.of(accept(files, names, seen, newest.get()));
@@ -217,6 +223,31 @@ final class RecordReader {
    * Returns the newest record among a guest's files; empty if a listed file has been removed. Only
    * the archives that count are read, so a damaged archive in an older file does no harm.
    */
+  private static Optional<Newest> newestOf(SealedFiles files, Names names, boolean withArchive)
+      throws IOException {
+    List<RecordName> candidates = names.candidates();
+    List<RecordName> former = names.of(Role.FORMER);
+    if (former.isEmpty()) {
+      return newestOf(files, candidates, withArchive);
+    }
+    Optional<SealedFiles.Unsealed> file = files.read(former.getFirst().text(), withArchive);
+    if (file.isEmpty()) {
+      return Optional.empty();
+    }
+    FormerRecord old = FormerRecord.of(RecordFormat.KIND.decode(file.get().head()));
+    GuestArchive archive = new GuestArchive(file.get().body());
+    if (candidates.isEmpty()) {
+      return Optional.of(new Newest(old.record(), archive, FormerRecord.versionOf(old.serial())));
+    }
+    Optional<Newest> present = newestOf(files, candidates, withArchive);
+    if (present.isEmpty()) {
+      return present;
+    }
+    return old.versionAbove(present.get().record(), present.get().version())
+        .map(version -> new Newest(old.record(), archive, version))
+        .or(() -> present);
+  }
+
   private static Optional<Newest> newestOf(
       SealedFiles files, List<RecordName> candidates, boolean withArchive) throws IOException {
     if (candidates.size() == 1) {
@@ -276,7 +307,9 @@ final class RecordReader {
           names, seen, Optional.empty(), Optional.of(refusal), highest.isAfter(marked));
     }
     memory.remember(files, newest.record(), newest.version());
-    boolean isWithdrawn = !names.of(Role.WITHDRAWAL).isEmpty();
+    boolean isWithdrawn =
+        !names.of(Role.WITHDRAWAL).isEmpty()
+            || (newest.isFormer() && !names.of(Role.FORMER_WITHDRAWAL).isEmpty());
     Newest counted =
         isWithdrawn ? newest.with(newest.record().withdrawn(), newest.archive()) : newest;
     return new Reading(names, seen, Optional.of(counted), Optional.empty(), false);

@@ -72,13 +72,13 @@ final class RecordWriter {
   void writeRun(SealedFiles files, Reading read, GuestRecord next, GuestArchive archive)
       throws IOException {
     List<RecordName> replaced = new ArrayList<>(read.names().of(Role.WITHDRAWAL));
-    replaced.addAll(read.names().of(Role.UNCONVERTED));
+    replaced.addAll(read.names().former());
     Optional<Newest> updated = read.newest().filter(it -> isUpdateOf(it.record(), next));
     RecordVersion version;
     if (updated.isPresent()) {
       version = versionAfter(updated.get(), next);
       RecordVersion base = updated.get().version();
-      if (!version.id().equals(base.id())) {
+      if (!version.id().equals(base.id()) && !updated.get().isFormer()) {
         // An earlier daemon of this host has written that file, or this one has given it up.
         replaced.add(RecordName.ofRecord(next.uuid(), base));
       }
@@ -88,7 +88,7 @@ final class RecordWriter {
       if (read.newest().isEmpty() && own != null && read.names().all().contains(own)) {
         // The guest's record is still refused although this process has written one, so a forged or
         // damaged file is left. Removing it first makes a retry fail before it adds another file.
-        removeAll(replaced.stream().filter(it -> it.role() != Role.WITHDRAWAL).toList());
+        removeAll(replaced.stream().filter(it -> !it.role().isWithdrawal()).toList());
       }
       RecordVersion first =
           RecordVersion.first(epoch + 1, RecordVersion.rankOf(next, read.record()), next, newId());
@@ -186,6 +186,7 @@ final class RecordWriter {
       throws IOException {
     RecordVersion version = versionAfter(read.newest().orElseThrow(), next);
     ownFiles.put(next.uuid(), write(files, version, next, archive));
+    removeAll(read.names().former());
   }
 
   /**
@@ -194,7 +195,16 @@ final class RecordWriter {
    */
   void amendInPlace(SealedFiles files, Newest newest, GuestRecord next, GuestArchive archive)
       throws IOException {
-    seal(files, newest.version().next(next, newest.version().id()), next, archive);
+    if (newest.isFormer()) {
+      Fields head =
+          RecordFormat.fields(next).put("serial", SerialMemory.after(newest.version().revision()));
+      files.write(
+          RecordName.former(next.uuid(), Role.FORMER).text(),
+          RecordFormat.KIND.encode(head),
+          archive.bytes());
+    } else {
+      seal(files, newest.version().next(next, newest.version().id()), next, archive);
+    }
   }
 
   private static void seal(
@@ -218,6 +228,10 @@ final class RecordWriter {
 
   /** Withdraws a guest's record. The next {@link #writeRun} that has listed the mark removes it. */
   void withdraw(UUID guest, Names names) throws IOException {
+    if (!names.of(Role.FORMER).isEmpty()) {
+      // A host that still has version 0.5.0 must not restart the guest from that record either.
+      directory.replace(RecordName.former(guest, Role.FORMER_WITHDRAWAL).text(), new byte[0]);
+    }
     // An earlier mark cannot be relied on, because its removal may be under way.
     directory.replace(
         new RecordName(guest, names.epoch(), newId(), Role.WITHDRAWAL).text(), new byte[0]);
@@ -233,7 +247,8 @@ final class RecordWriter {
   void remove(UUID guest, Names names, Optional<RecordVersion> newest) throws IOException {
     Optional<RecordName> last = newest.map(it -> RecordName.ofRecord(guest, it));
     Comparator<RecordName> order =
-        Comparator.comparing((RecordName it) -> it.role() == Role.WITHDRAWAL)
+        Comparator.comparing((RecordName it) -> it.role().isWithdrawal())
+            .thenComparing(it -> it.role() == Role.FORMER && last.equals(Optional.of(it)))
             .thenComparingLong(RecordName::epoch)
             .thenComparing(it -> last.equals(Optional.of(it)));
     for (RecordName name : names.all().stream().sorted(order).toList()) {
@@ -278,7 +293,10 @@ final class RecordWriter {
             .map(OwnArrival::file);
     return read.names().all().stream()
         .filter(it -> it.role() != Role.WITHDRAWAL)
-        .filter(it -> it.epoch() < newest.version().epoch() || fulfilled.equals(Optional.of(it)))
+        .filter(it ->
+            it.role().isFormer()
+                ? !newest.isFormer()
+                : it.epoch() < newest.version().epoch() || fulfilled.equals(Optional.of(it)))
         .toList();
   }
 

@@ -37,7 +37,7 @@ public record RunId(int pid, long startTicks) {
   /** Reads the fields {@code pid} and {@code pid_start} of a record. */
   public static RunId in(Fields fields) throws DamagedRecordException {
     return new RunId(
-        fields.get("pid", Integer::parseInt), fields.get("pid_start", Long::parseLong));
+        fields.get("pid", Integer::parseInt), fields.find("pid_start", Long::parseLong).orElse(0L));
   }
 
   /** Adds the fields that {@link #in} reads, and returns the given fields. */

@@ -6,6 +6,7 @@ import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
+import dev.leasehold.ha.record.RecordName.Role;
 import dev.leasehold.linux.OpenDirectory;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -76,7 +77,9 @@ final class SerialMemory {
   Seen seenOf(SealedFiles files, UUID guest) {
     Optional<Fields> note = recall(files.cluster(), RecordName.PREFIX + guest);
     if (note.isEmpty()) {
-      return NOTHING_SEEN;
+      // Version 0.5.0 has noted the serial number of a record under that record's name.
+      long serial = highest(files.cluster(), RecordName.former(guest, Role.FORMER).text());
+      return serial == 0 ? NOTHING_SEEN : new Seen(FormerRecord.versionOf(serial), 0, List.of());
     }
     try {
       if (note.get().get("serial", Long::parseLong) < SUSPECT_EPOCH
@@ -122,6 +125,11 @@ final class SerialMemory {
 
   /** Forgets the versions of all guests' records, so that older records are accepted again. */
   synchronized void forgetGuests() throws IOException {
+    for (String name : records.names("")) {
+      if (RecordName.of(name).filter(it -> it.role() == Role.FORMER).isPresent()) {
+        records.remove(name);
+      }
+    }
     for (String name : records.names(RecordName.PREFIX)) {
       try {
         Fields note = records.read(name, KIND).orElseGet(Fields::new);

@@ -88,6 +88,21 @@ final class OpenShare {
     files.putAll(copy);
   }
 
+  /** Writes a record as a host of version 0.5.0 does. */
+  void writeFormer(GuestRecord record, long serial) throws IOException {
+    new SealedFiles(records, key, CLUSTER)
+        .write(
+            "guest-" + GUEST,
+            RecordFormat.KIND.encode(RecordFormat.fields(record).put("serial", serial)),
+            ARCHIVE.bytes());
+  }
+
+  /** Leaves the note with which a host of version 0.5.0 remembers the guest's record. */
+  void noteFormer(String host, long serial) {
+    new SerialMemory(disks.computeIfAbsent(host, _ -> new Memory(new TreeMap<>())))
+        .remember(CLUSTER, "guest-" + GUEST, serial);
+  }
+
   static String nameOf(long epoch, String suffix) {
     return RecordName.PREFIX + GUEST + "-" + epoch + "-00000000" + suffix;
   }

@@ -144,14 +144,14 @@ class RecordAttackTest {
   }
 
   @Test
-  void noFilesPileUpBesideAnUnconvertedRecordThatCannotBeRemoved() {
-    String unconverted = "guest-" + GUEST;
-    share.files.put(unconverted, new byte[1]);
+  void noFilesPileUpBesideAFormerRecordThatCannotBeRemoved() {
+    String former = "guest-" + GUEST;
+    share.files.put(former, new byte[1]);
     share.records =
         new OpenShare.Memory(share.files) {
           @Override
           public void remove(String name) throws IOException {
-            if (name.equals(unconverted)) {
+            if (name.equals(former)) {
               throw new IOException("it is a directory");
             }
             super.remove(name);

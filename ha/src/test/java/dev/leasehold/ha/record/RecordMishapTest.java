@@ -156,7 +156,7 @@ class RecordMishapTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void anUnconvertedRecordIsReportedAndKeptUntilItsGuestRuns(boolean hasAnotherRecord)
+  void aDamagedFormerRecordIsReportedAndKeptUntilItsGuestRuns(boolean hasAnotherRecord)
       throws IOException {
     if (hasAnotherRecord) {
       run(kvm1, RUNNING);
@@ -172,7 +172,6 @@ class RecordMishapTest {
     assertThat(kvm1.hasFile(GUEST)).as("it counts as refused, and not as missing").isTrue();
     assertThat(kvm1.recordDefinition(RUNNING, OpenShare.ARCHIVE)).isFalse();
     assertThat(kvm1.survey().refused()).extracting(RefusedFile::path).containsExactly(name);
-    assertThat(kvm1.survey().refused().getFirst().cause()).contains("host with Leasehold 0.6.0");
     assertThat(share.files).containsKey(name);
 
     run(kvm2, runOn(2, 6));
