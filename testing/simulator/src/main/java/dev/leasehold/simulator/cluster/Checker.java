@@ -5,6 +5,7 @@ import dev.leasehold.simulator.disk.SectorDescriptions;
 import dev.leasehold.simulator.disk.SimDisk;
 import dev.leasehold.simulator.disk.SimFile;
 import dev.leasehold.simulator.host.SimProcess;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.node.Grant;
 import dev.leasehold.simulator.node.Node;
@@ -98,7 +99,8 @@ final class Checker implements SimDisk.Monitor {
         && Fault.HARMLESS.containsAll(plan.faults().keySet())
         && !machine.isShuttingDown()) {
       scheduler.fail(
-          "stopped", process.name() + " on " + machine + " is stopped by an outage for all");
+          Invariant.STOPPED,
+          process.name() + " on " + machine + " is stopped by an outage for all");
     }
     boolean othersAtFault =
         plan.twinIds() || plan.has(Fault.GARBAGE) || plan.has(Fault.STALE_SECTOR);
@@ -116,7 +118,7 @@ final class Checker implements SimDisk.Monitor {
       boolean aware = !other.machine.daemonPaused() && !other.machine.mayNotKnowOfItsLoss();
       if (other.node.hostId() == node.hostId() && aware && other.node.member()) {
         scheduler.fail(
-            "host-id",
+            Invariant.HOST_ID,
             machine
                 + " joined with host id "
                 + node.hostId()
@@ -209,7 +211,7 @@ final class Checker implements SimDisk.Monitor {
       excused++;
     } else {
       scheduler.fail(
-          "late-write",
+          Invariant.LATE_WRITE,
           "a write of "
               + use.process.name()
               + " on "
@@ -233,7 +235,7 @@ final class Checker implements SimDisk.Monitor {
       return;
     }
     scheduler.fail(
-        "two-holders",
+        Invariant.TWO_HOLDERS,
         grant.resource()
             + " was granted "
             + (grant.shared() ? "shared" : "exclusively")
@@ -270,7 +272,7 @@ final class Checker implements SimDisk.Monitor {
         excused++;
       } else {
         scheduler.fail(
-            "removed-in-use",
+            Invariant.REMOVED_IN_USE,
             path + " was removed while " + use.process.name() + " on " + use.machine + " holds it");
       }
     }
@@ -313,7 +315,7 @@ final class Checker implements SimDisk.Monitor {
           uses.getOrDefault(resource, List.of()).stream().anyMatch(use -> use.process == process);
       if (held.contains(resource) && !hadIt) {
         scheduler.fail(
-            "refused-but-granted",
+            Invariant.REFUSED_BUT_GRANTED,
             machine + " refused " + resource + " to " + process.name() + " and keeps it for it");
       }
     }
@@ -324,7 +326,8 @@ final class Checker implements SimDisk.Monitor {
   private void onDisk(Machine machine, Node node, long generation, Grant grant) {
     SimFile file = disk.find(Node.DIRECTORY + "/" + grant.resource()).orElse(null);
     if (file == null) {
-      scheduler.fail("not-on-disk", grant.resource() + " was granted but its file has no name");
+      scheduler.fail(
+          Invariant.NOT_ON_DISK, grant.resource() + " was granted but its file has no name");
       return;
     }
     Owned claim =
@@ -332,7 +335,7 @@ final class Checker implements SimDisk.Monitor {
     Set<Owned> seen = owned.getOrDefault(file.id(), Set.of());
     if (!seen.contains(claim)) {
       scheduler.fail(
-          "not-on-disk",
+          Invariant.NOT_ON_DISK,
           machine
               + " reports "
               + grant
@@ -345,7 +348,8 @@ final class Checker implements SimDisk.Monitor {
     boolean fresh = uses.getOrDefault(grant.resource(), List.of()).isEmpty();
     if (!grant.shared() && fresh && grant.lver() <= before) {
       scheduler.fail(
-          "lver", grant.resource() + " was granted with lver " + grant.lver() + " after " + before);
+          Invariant.LVER,
+          grant.resource() + " was granted with lver " + grant.lver() + " after " + before);
     }
     lastLver.merge(file.id(), grant.lver(), Math::max);
   }

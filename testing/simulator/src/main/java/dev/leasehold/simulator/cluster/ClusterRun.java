@@ -6,6 +6,7 @@ import dev.leasehold.ondisk.OutageTerms;
 import dev.leasehold.simulator.disk.SimFile;
 import dev.leasehold.simulator.host.SimProcess;
 import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.Trace;
 import dev.leasehold.simulator.kernel.Violation;
@@ -179,7 +180,7 @@ public final class ClusterRun {
       }
     }
     if (!prober.done()) {
-      scheduler.fail("liveness", "an acquisition does not end");
+      scheduler.fail(Invariant.LIVENESS, "an acquisition does not end");
     }
   }
 

@@ -2,6 +2,7 @@
 package dev.leasehold.simulator.cluster;
 
 import dev.leasehold.simulator.host.SimProcess;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.node.Grant;
 import dev.leasehold.simulator.node.Node;
 import dev.leasehold.simulator.node.NodeException;
@@ -52,7 +53,9 @@ final class Prober {
     if (daemon == null || !daemon.operator().joined()) {
       world
           .scheduler()
-          .fail("liveness", machine + " is not a member although nothing has been wrong for long");
+          .fail(
+              Invariant.LIVENESS,
+              machine + " is not a member although nothing has been wrong for long");
       probe(index + 1);
       return;
     }
@@ -107,7 +110,7 @@ final class Prober {
     world
         .scheduler()
         .fail(
-            "liveness",
+            Invariant.LIVENESS,
             machine
                 + " did not get "
                 + resource

@@ -3,6 +3,7 @@ package dev.leasehold.simulator.cluster;
 
 import dev.leasehold.simulator.host.SimProcess;
 import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.node.Grant;
 import dev.leasehold.simulator.node.Node;
@@ -93,7 +94,7 @@ final class SimGuest {
       world
           .scheduler()
           .fail(
-              "lost-by-restart",
+              Invariant.LOST_BY_RESTART,
               process.name() + " has " + held.keySet() + ", and the new daemon knows of " + known);
     }
   }

@@ -20,6 +20,7 @@ import dev.leasehold.ondisk.Name;
 import dev.leasehold.simulator.host.SimContext;
 import dev.leasehold.simulator.host.SimTasks;
 import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.node.Node;
 import java.io.IOException;
 import java.time.Duration;
@@ -275,7 +276,7 @@ final class Witnesses {
       if (!records.isEmpty() && !world.disk().isSplit() && !world.plan().has(Fault.STALE_SECTOR)) {
         world
             .scheduler()
-            .fail("false-alarm", "h" + own.lane() + " takes " + records + " for a split");
+            .fail(Invariant.FALSE_ALARM, "h" + own.lane() + " takes " + records + " for a split");
       }
       stale.put(own.lane(), records);
     }

@@ -2,6 +2,7 @@
 package dev.leasehold.simulator.disk;
 
 import dev.leasehold.ondisk.AreaImage;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.SimTask;
 import dev.leasehold.simulator.node.Node;
@@ -351,7 +352,8 @@ public final class SimDisk {
       takeEffect(transfer, transfer.sectors);
     }
     if (transfer.write && !Arrays.equals(transfer.content, transfer.block.memory())) {
-      scheduler.fail("memory", "a block changed while in flight: " + transfer.description());
+      scheduler.fail(
+          Invariant.MEMORY, "a block changed while in flight: " + transfer.description());
     }
     transfer.errno = fate.errno();
     if (transfer.errno != 0 || isSlow(transfer)) {

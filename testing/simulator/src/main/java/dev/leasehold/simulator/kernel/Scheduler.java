@@ -171,9 +171,9 @@ public final class Scheduler implements AutoCloseable {
   }
 
   /** Reports that an invariant does not hold; the run ends at the next hand-over. */
-  public void fail(String invariant, String message) {
+  public void fail(Invariant invariant, String message) {
     if (violation == null && !closing) {
-      violation = new Violation(now, invariant, message);
+      violation = new Violation(now, invariant.toString(), message);
       end = End.VIOLATION;
       trace.line(now, 0, 1, () -> "VIOLATION " + invariant + ": " + message);
       trace.endText();
@@ -274,7 +274,7 @@ public final class Scheduler implements AutoCloseable {
   void unwind() {
     SimTask self = current;
     if (++self.unwindings > MAX_UNWINDINGS) {
-      fail("unwinding", "task " + self.name() + " swallows the end of its process");
+      fail(Invariant.UNWINDING, "task " + self.name() + " swallows the end of its process");
       abandon(self);
     }
     throw new Killed();
@@ -320,7 +320,7 @@ public final class Scheduler implements AutoCloseable {
       // The task's process is gone, so there is nothing to report.
     } catch (Throwable thrown) {
       if (!self.killed) {
-        fail("uncaught", "task " + self.name() + ": " + Failures.describe(thrown));
+        fail(Invariant.UNCAUGHT, "task " + self.name() + ": " + Failures.describe(thrown));
       }
     }
     finish(self);
@@ -391,7 +391,7 @@ public final class Scheduler implements AutoCloseable {
     try {
       call.run();
     } catch (RuntimeException | AssertionError thrown) {
-      fail("machinery", Failures.describe(thrown));
+      fail(Invariant.MACHINERY, Failures.describe(thrown));
     }
   }
 }

@@ -5,6 +5,7 @@ import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.disk.SimFile;
 import dev.leasehold.simulator.failover.FailoverRun;
 import dev.leasehold.simulator.host.SimProcess;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.node.WantedLease;
 import dev.leasehold.simulator.stores.Site;
 import java.util.Map;
@@ -568,7 +569,8 @@ public enum Scenes {
       Map.of(Fault.OUTAGE_TERMS, 1.0, Fault.PATH_LOSS, 1.0);
   private static final Map<Fault, Double> WITH_LONG_ISOLATION =
       Map.of(Fault.OUTAGE_TERMS, 1.0, Fault.PATH_LOSS, 1.0, Fault.LONG_ISOLATION, 1.0);
-  private static final Optional<String> NOBODY = Optional.of("liveness: nobody gets the disk");
+  private static final Optional<String> NOBODY =
+      Optional.of(Invariant.LIVENESS.violated("nobody gets the disk"));
 
   /** Plays it. */
   abstract Optional<String> play(long seed);
@@ -622,12 +624,13 @@ public enum Scenes {
   private static Optional<String> stoppedNeedlessly(SimProcess guest) {
     return guest.alive()
         ? Optional.empty()
-        : Optional.of("stopped: " + guest.name() + " was ended although its lease was good");
+        : Optional.of(
+            Invariant.STOPPED.violated(guest.name() + " was ended although its lease was good"));
   }
 
   private static Optional<String> stillAlive(SimProcess guest) {
     return guest.alive()
-        ? Optional.of("two-holders: " + guest.name() + " runs on")
+        ? Optional.of(Invariant.TWO_HOLDERS.violated(guest.name() + " runs on"))
         : Optional.empty();
   }
 

@@ -6,6 +6,7 @@ import dev.leasehold.simulator.disk.SimStorage;
 import dev.leasehold.simulator.host.SimContext;
 import dev.leasehold.simulator.host.SimProcess;
 import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.node.WantedLease;
 import java.util.EnumMap;
 import java.util.List;
@@ -149,18 +150,23 @@ final class SplitStorage implements AutoCloseable {
             guests.stream()
                 .filter(stage::holds)
                 .findAny()
-                .map(guest -> "granted: " + guest.name() + " got a disk on split storage"));
+                .map(guest -> Invariant.GRANTED_ON_SPLIT.violated(guest.name() + " got a disk")));
   }
 
   private Optional<String> bothKnow(boolean isSplit) {
     return stage.world().machines().stream()
         .filter(machine -> stage.world().witnesses().knowsOfSplit(machine) != isSplit)
         .findAny()
-        .map(machine -> "alarm: " + machine + (isSplit ? " misses the split" : " keeps its alarm"));
+        .map(machine ->
+            isSplit
+                ? Invariant.MISSED_SPLIT.violated(machine + " has no alarm")
+                : Invariant.FALSE_ALARM.violated(machine + " keeps its alarm"));
   }
 
   private Optional<String> stillRuns() {
-    return running.alive() ? Optional.empty() : Optional.of("stopped: the split has ended a guest");
+    return running.alive()
+        ? Optional.empty()
+        : Optional.of(Invariant.STOPPED.violated("the split has ended a guest"));
   }
 
   @Override

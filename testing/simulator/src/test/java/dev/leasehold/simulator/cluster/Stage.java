@@ -4,6 +4,7 @@ package dev.leasehold.simulator.cluster;
 import dev.leasehold.simulator.disk.SimDisk;
 import dev.leasehold.simulator.disk.SimFile;
 import dev.leasehold.simulator.host.SimProcess;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.kernel.Trace;
 import dev.leasehold.simulator.node.Grant;
 import dev.leasehold.simulator.node.Node;
@@ -195,7 +196,7 @@ final class Stage implements AutoCloseable {
   Optional<String> needlessReset() {
     boolean needed = world.counts().containsKey(GuestWrites.NOT_CUT_OFF);
     return world.counts().containsKey("watchdog") && !needed
-        ? Optional.of("reset: a machine was reset for nothing")
+        ? Optional.of(Invariant.NEEDLESS.violated("a machine was reset for nothing"))
         : Optional.empty();
   }
 

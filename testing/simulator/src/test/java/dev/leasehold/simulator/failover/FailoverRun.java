@@ -11,6 +11,7 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.Trace;
 import java.time.Duration;
@@ -526,21 +527,21 @@ public final class FailoverRun implements World.Driver {
     unfulfilled()
         .ifPresent(guest ->
             scheduler.fail(
-                "unfulfilled",
+                Invariant.UNFULFILLED,
                 "%s of %s has no alarm: %s"
                     .formatted(guest.wishes(), guest, guest.stored().map(SharedRecords::brief))));
-    missing().ifPresent(guest -> scheduler.fail("stays-down", guest.describe()));
+    missing().ifPresent(guest -> scheduler.fail(Invariant.STAYS_DOWN, guest.describe()));
     for (int second = 0;
         second < MESSAGE_SECONDS + (isSlow ? SLOW_TIMEOUTS * timing.ioTimeout() : 0)
             && untold().isPresent();
         second += 20) {
       pass(20);
     }
-    untold().ifPresent(what -> scheduler.fail("untold", "no message tells of " + what));
+    untold().ifPresent(what -> scheduler.fail(Invariant.UNTOLD, "no message tells of " + what));
     for (Vm guest : guests) {
       guest
           .hostWithLeftover()
-          .ifPresent(host -> scheduler.fail("leftover", guest + " is defined on " + host));
+          .ifPresent(host -> scheduler.fail(Invariant.LEFTOVER, guest + " is defined on " + host));
       world.count(
           guest.isDown()
               ? "end: down, " + excuse(guest).orElse("with an alarm")

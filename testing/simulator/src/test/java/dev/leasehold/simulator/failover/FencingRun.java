@@ -6,6 +6,7 @@ import dev.leasehold.lease.Timing;
 import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.failover.FailoverHost.Trait;
 import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.kernel.Trace;
 import java.time.Duration;
 import java.util.List;
@@ -200,7 +201,9 @@ public final class FencingRun implements World.Driver {
     while (guest.running().isEmpty() && world.violation().isEmpty()) {
       long taken = (world.scheduler().now() - begun) / World.SECOND;
       if (taken >= (isPinged ? FAILOVER_SECONDS : 70)) {
-        world.scheduler().fail("slow-failover", guest + " does not run after " + taken + " s");
+        world
+            .scheduler()
+            .fail(Invariant.SLOW_FAILOVER, guest + " does not run after " + taken + " s");
       }
       world.pass(World.SECOND / 10);
     }

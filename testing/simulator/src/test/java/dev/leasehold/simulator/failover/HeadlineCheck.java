@@ -7,6 +7,7 @@ import dev.leasehold.report.Report;
 import dev.leasehold.report.status.Headline;
 import dev.leasehold.report.status.Incidents;
 import dev.leasehold.report.verdict.LeaseUsage;
+import dev.leasehold.simulator.kernel.Invariant;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -87,7 +88,7 @@ final class HeadlineCheck {
       world
           .scheduler()
           .fail(
-              "false-green",
+              Invariant.FALSE_GREEN,
               "%s says \"%s\", but %s has not written for %d s"
                   .formatted(
                       daemon.host(),

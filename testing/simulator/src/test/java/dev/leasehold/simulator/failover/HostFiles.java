@@ -14,6 +14,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Namesake;
 import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.simulator.kernel.Invariant;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.EnumMap;
@@ -346,7 +347,7 @@ final class HostFiles implements LocalDefinitions, FirmwareNotes {
         world
             .scheduler()
             .fail(
-                "needless-question",
+                Invariant.NEEDLESS_QUESTION,
                 "%s on %s counts as placed".formatted(pathOf(started.guest(), kind), host));
       }
       return isUnknown;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
+import dev.leasehold.simulator.kernel.Invariant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -53,7 +54,8 @@ final class MemoryCheck {
       host.world()
           .scheduler()
           .fail(
-              "overfilled", "%s joins %s, with %d of %d MiB".formatted(qemu, counted, used, total));
+              Invariant.OVERFILLED,
+              "%s joins %s, with %d of %d MiB".formatted(qemu, counted, used, total));
     }
   }
 }

@@ -13,6 +13,7 @@ import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.status.HostAbsent;
 import dev.leasehold.report.status.Incident;
 import dev.leasehold.report.status.Incidents;
+import dev.leasehold.simulator.kernel.Invariant;
 import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 import java.time.Instant;
@@ -210,7 +211,8 @@ final class MessageCheck {
 
   // ---- the checks ----
 
-  private void require(boolean isTrue, String invariant, FailoverHost speaker, Object statement) {
+  private void require(
+      boolean isTrue, Invariant invariant, FailoverHost speaker, Object statement) {
     if (!isTrue) {
       world.scheduler().fail(invariant, speaker + " says: " + statement);
     }
@@ -225,7 +227,7 @@ final class MessageCheck {
           steadyRun(down.guest(), lately())
               .filter(it -> isRecorded(it) && !hasMissedRenewal(it.qemu().host(), lately()))
               .isEmpty(),
-          "false-down",
+          Invariant.FALSE_DOWN,
           speaker,
           down.summary());
     }
@@ -238,12 +240,15 @@ final class MessageCheck {
         said.member().generation() != 0
             && !host.daemon().flatMap(it -> it.watch().member()).equals(Optional.of(said.member()));
     require(
-        hasLeft || hasMissedRenewal(host, lately()), "false-absence", speaker, incident.summary());
+        hasLeft || hasMissedRenewal(host, lately()),
+        Invariant.FALSE_ABSENCE,
+        speaker,
+        incident.summary());
     said.lastHeartbeat()
         .ifPresent(at ->
             require(
                 isLastHeartbeat(timeOf(at, speaker), said.member(), lately(), speaker),
-                "false-absence",
+                Invariant.FALSE_ABSENCE,
                 speaker,
                 said));
     for (Guest guest : incident.guests()) {
@@ -251,7 +256,7 @@ final class MessageCheck {
           steadyRun(guest.name(), lately())
               .filter(it -> !it.qemu().host().equals(host) && isRecorded(it))
               .isEmpty(),
-          "false-down",
+          Invariant.FALSE_DOWN,
           speaker,
           incident.summary());
     }
@@ -292,7 +297,7 @@ final class MessageCheck {
         boolean hasLanded = !host.equals(speaker) && hasHeartbeat(host, lately());
         require(
             hasLanded || renewalsOf(host).ceiling(lately()) != null,
-            "false-end",
+            Invariant.FALSE_END,
             speaker,
             message.text());
         world.count("checked: a return");
@@ -304,7 +309,7 @@ final class MessageCheck {
                   .map(Run::qemu)
                   .anyMatch(
                       it -> it.host().equals(host) && (it.runs() || it.lastWriteAt() >= lately())),
-              "false-end",
+              Invariant.FALSE_END,
               speaker,
               message.text());
         }
@@ -323,7 +328,7 @@ final class MessageCheck {
                     && (it.since() >= at - ROUNDING - (now() - lately())
                         || hasMissedRenewal(host, it.since())))
             .reduce((_, later) -> later);
-    require(real.isPresent(), "false-restart", speaker, restart);
+    require(real.isPresent(), Invariant.FALSE_RESTART, speaker, restart);
     if (real.isEmpty()) {
       return;
     }
@@ -338,13 +343,13 @@ final class MessageCheck {
                   it.ending() == End.CRASHED
                       || it.phase() == Qemu.Phase.STARTING
                       || it.phase() == Qemu.Phase.ARRIVING);
-      require(hasCrashed, "false-restart", speaker, restart);
+      require(hasCrashed, Invariant.FALSE_RESTART, speaker, restart);
     }
     for (FailoverHost former : world.hosts()) {
       if (restart.incident().equals(Incidents.ofHost(former.toString()))) {
         require(
             former.selves().containsKey(restart.lost().hostId()),
-            "false-restart",
+            Invariant.FALSE_RESTART,
             speaker,
             restart);
       }
@@ -358,7 +363,7 @@ final class MessageCheck {
             require(
                 isLastHeartbeat(told, restart.lost(), at, host)
                     || isLastHeartbeat(told, restart.lost(), lastRead, host),
-                "false-restart",
+                Invariant.FALSE_RESTART,
                 speaker,
                 restart));
     world.count("checked: a restart");

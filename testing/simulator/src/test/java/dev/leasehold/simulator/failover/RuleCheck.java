@@ -6,6 +6,7 @@ import dev.leasehold.ha.placement.FailoverForecast;
 import dev.leasehold.ha.placement.Placement;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.PlacementRules;
+import dev.leasehold.simulator.kernel.Invariant;
 import java.util.List;
 import java.util.Optional;
 
@@ -41,7 +42,7 @@ final class RuleCheck {
   /** A daemon asks libvirt to run a guest on a host. */
   void isPlaced(Vm guest, FailoverHost host) {
     if (!allows(guest, host)) {
-      world.scheduler().fail("forbidden-host", guest + " is put on " + host);
+      world.scheduler().fail(Invariant.FORBIDDEN_HOST, guest + " is put on " + host);
     }
     if (world.hosts().stream().anyMatch(it -> !allows(guest, it))) {
       world.count("rules: a restricted guest is placed");
@@ -88,7 +89,7 @@ final class RuleCheck {
         world
             .scheduler()
             .fail(
-                "not-as-forecast",
+                Invariant.NOT_AS_FORECAST,
                 "%s runs on %s, and not on %s"
                     .formatted(guest, found.orElse("no host"), target.orElse("no host")));
       }

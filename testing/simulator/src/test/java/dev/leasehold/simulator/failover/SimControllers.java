@@ -22,6 +22,7 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.simulator.disk.SimStorage;
 import dev.leasehold.simulator.host.SimProcess;
 import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Invariant;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -339,7 +340,7 @@ final class SimControllers implements Ports.DaemonPort {
         .filter(it -> line.contains(it) && !hasEnded)
         .forEach(it -> world.count("request:" + it.stripTrailing()));
     switch (level) {
-      case ERROR -> world.scheduler().fail("internal-error", line);
+      case ERROR -> world.scheduler().fail(Invariant.INTERNAL_ERROR, line);
       case WARNING -> addToTimeline("warning: " + line);
       case INFO -> addToTimeline(line);
       default -> host.log(line);

@@ -17,6 +17,7 @@ import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.simulator.failover.FailoverHost.Trait;
 import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.storage.Storage;
 import java.io.IOException;
 import java.time.Duration;
@@ -153,7 +154,7 @@ final class SimFencing implements FencePort, OutagePort, SplitNotes, LeaseListen
   @Override
   public void save(Set<StaleRecord> records) {
     if (!records.isEmpty()) {
-      world.scheduler().fail("false-alarm", host + " takes " + records + " for a split");
+      world.scheduler().fail(Invariant.FALSE_ALARM, host + " takes " + records + " for a split");
     }
   }
 
@@ -208,7 +209,7 @@ final class SimFencing implements FencePort, OutagePort, SplitNotes, LeaseListen
       world
           .scheduler()
           .fail(
-              "early-fence",
+              Invariant.EARLY_FENCE,
               "%s fences %s, which runs and has renewed %d s ago"
                   .formatted(host, victim.host, unrenewed / World.SECOND));
     }

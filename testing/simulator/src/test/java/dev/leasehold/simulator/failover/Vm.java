@@ -14,6 +14,7 @@ import dev.leasehold.ha.rules.GuestReason;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.kernel.Scheduler;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
@@ -338,7 +339,7 @@ final class Vm {
         world
             .scheduler()
             .fail(
-                "old-firmware",
+                Invariant.OLD_FIRMWARE,
                 "%s has %s %d, but it last wrote %d, and %d was recorded"
                     .formatted(
                         qemu,
@@ -413,7 +414,7 @@ final class Vm {
       world
           .scheduler()
           .fail(
-              "wrong-home",
+              Invariant.WRONG_HOME,
               "%s on %s after %s has the home %s, not %s"
                   .formatted(name, host, how, found, expected));
     }
@@ -444,18 +445,18 @@ final class Vm {
             "QEMU runs "
                 + qemu.definition().name()
                 + (firmwareKinds.isEmpty() ? "" : " with " + firmwareOn(qemu.host())));
-    running().ifPresent(old -> scheduler.fail("runs-twice", old + " and " + qemu));
+    running().ifPresent(old -> scheduler.fail(Invariant.RUNS_TWICE, old + " and " + qemu));
     othersOnItsDisks()
         .flatMap(it -> it.running().stream())
-        .forEach(other -> scheduler.fail("runs-twice", other + " and " + qemu));
+        .forEach(other -> scheduler.fail(Invariant.RUNS_TWICE, other + " and " + qemu));
     checkFirmware(qemu);
     wishes.beginsToRun(qemu, how);
     if (how == Start.RESTART) {
       if (intent == Intent.STOPPED) {
-        scheduler.fail("was-stopped", qemu + " is restarted");
+        scheduler.fail(Invariant.WAS_STOPPED, qemu + " is restarted");
       }
       if (wasWritten) {
-        scheduler.fail("was-written", qemu + " is restarted");
+        scheduler.fail(Invariant.WAS_WRITTEN, qemu + " is restarted");
       }
       last.filter(old ->
               !old.host().equals(qemu.host())
@@ -467,7 +468,7 @@ final class Vm {
         restartedAt.add(scheduler.now());
       }
       if (restartedAt.size() > GuestRecord.MAX_RESTARTS) {
-        scheduler.fail("too-often", qemu + " is restart " + restartedAt.size());
+        scheduler.fail(Invariant.TOO_OFTEN, qemu + " is restart " + restartedAt.size());
       }
     }
     reportedDowntime = scheduler.now() - reportedDownAt.orElse(scheduler.now());
@@ -594,7 +595,7 @@ final class Vm {
     world.count("leftover: removed");
     if (!(mayUndefine.contains(host) || ranElsewhere)
         || running().filter(it -> it.host().equals(host)).isPresent()) {
-      world.scheduler().fail("lost-definition", name + " is undefined on " + host);
+      world.scheduler().fail(Invariant.LOST_DEFINITION, name + " is undefined on " + host);
     }
   }
 

@@ -5,6 +5,7 @@ import dev.leasehold.ha.control.GuestScheduler;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.Request;
 import dev.leasehold.ha.record.Wish;
+import dev.leasehold.simulator.kernel.Invariant;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
@@ -41,7 +42,9 @@ final class WishCheck {
     told = Optional.of(qemu);
     if (!world.commands().isOpen(Request.Kind.STOP, guest, qemu.host())) {
       if (!(recorded.orElse(null) instanceof Wish.MoveCold)) {
-        world.scheduler().fail("unfulfilled", qemu + " is shut down for a move that has no record");
+        world
+            .scheduler()
+            .fail(Invariant.UNFULFILLED, qemu + " is shut down for a move that has no record");
       }
       wish = Optional.of(Kind.COLD_MOVE);
     } else if (recorded.orElse(null) instanceof Wish.Stop) {
@@ -104,7 +107,9 @@ final class WishCheck {
   /** The guest's CPUs are about to run in a new process. */
   void beginsToRun(Qemu qemu, Vm.Start how) {
     if (how == Vm.Start.RESTART && wish.equals(Optional.of(Kind.STOP))) {
-      world.scheduler().fail("unfulfilled", qemu + " is restarted, although it was to stop");
+      world
+          .scheduler()
+          .fail(Invariant.UNFULFILLED, qemu + " is restarted, although it was to stop");
     }
     wish.ifPresent(it -> world.count("wish: a run after " + it));
     wish = Optional.empty();

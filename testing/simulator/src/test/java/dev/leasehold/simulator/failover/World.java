@@ -13,6 +13,7 @@ import dev.leasehold.ondisk.Name;
 import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.disk.SimDisk;
 import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.Trace;
 import java.time.Duration;
@@ -154,7 +155,8 @@ final class World implements AutoCloseable {
     long end = scheduler.now() + limit.toNanos();
     while (guests.stream().anyMatch(isAwaited) && scheduler.violation().isEmpty()) {
       if (scheduler.now() >= end) {
-        scheduler.fail("stalls", guests.stream().filter(isAwaited).toList() + " should run by now");
+        scheduler.fail(
+            Invariant.STALLS, guests.stream().filter(isAwaited).toList() + " should run by now");
       }
       pass(SECOND);
     }

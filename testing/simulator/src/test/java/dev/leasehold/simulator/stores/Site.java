@@ -14,6 +14,7 @@ import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.disk.SimDisk;
 import dev.leasehold.simulator.host.SimProcess;
 import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.Trace;
 import java.time.Duration;
@@ -195,7 +196,7 @@ public final class Site implements AutoCloseable {
               config,
               _ -> {});
     } catch (LeaseFailure e) {
-      scheduler.fail("setup", e.message());
+      throw new IllegalStateException("the device cannot be formatted: " + e.message(), e);
     }
   }
 
@@ -258,7 +259,7 @@ public final class Site implements AutoCloseable {
       refusals = startEverythingOnce();
     } while (!refusals.isEmpty() && scheduler.now() < end && scheduler.violation().isEmpty());
     if (!refusals.isEmpty()) {
-      scheduler.fail("liveness", refusals.getFirst());
+      scheduler.fail(Invariant.LIVENESS, refusals.getFirst());
     }
   }
 
@@ -315,14 +316,14 @@ public final class Site implements AutoCloseable {
     Grant before = grants.put(guestDisk, new Grant(host, guest, store));
     if (before != null && before.guest().alive()) {
       scheduler.fail(
-          "two-holders",
+          Invariant.TWO_HOLDERS,
           "%s: %s has a lease in %s, and %s has one in %s"
               .formatted(guestDisk, before.guest().name(), before.store(), guest.name(), store));
     }
     guest.onEnd(() -> log(host.number(), "has ended its guest on " + guestDisk));
     guest.whenStopped(() -> {
       if (!hasHadFault(store.lane(host.number()))) {
-        scheduler.fail("stopped", guest.name() + " is stopped, and " + store + " is well");
+        scheduler.fail(Invariant.STOPPED, guest.name() + " is stopped, and " + store + " is well");
       }
     });
   }

@@ -46,6 +46,7 @@ import dev.leasehold.simulator.host.SimTasks;
 import dev.leasehold.simulator.host.SimWatchdog;
 import dev.leasehold.simulator.host.SimWdmd;
 import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.TaskGroup;
 import java.nio.charset.StandardCharsets;
@@ -196,7 +197,8 @@ final class SiteHost {
             public void splitChanged(Name lockspace) {
               if (manager.outages().peers(lockspace).stream().anyMatch(PeerView::isSplit)) {
                 scheduler.fail(
-                    "false-alarm", "host " + number + " says that " + lockspace + " has split");
+                    Invariant.FALSE_ALARM,
+                    "host " + number + " says that " + lockspace + " has split");
               }
             }
           });

@@ -15,6 +15,7 @@ import dev.leasehold.simulator.host.SimContext;
 import dev.leasehold.simulator.host.SimProcess;
 import dev.leasehold.simulator.host.SimProcesses;
 import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.Trace;
 import dev.leasehold.simulator.stores.Volume;
@@ -106,7 +107,7 @@ final class Host implements AutoCloseable {
         justifyReset();
       }
       if (store.guests.stream().anyMatch(it -> !it.alive() && !doomed.contains(it))) {
-        scheduler.fail("stopped", "a guest in " + store.spec.name() + " had valid leases");
+        scheduler.fail(Invariant.STOPPED, "a guest in " + store.spec.name() + " had valid leases");
       }
     }
     guardWorkedAt = guard.filter(it -> !it.isFrozen).isPresent() ? now : guardWorkedAt;
@@ -126,7 +127,7 @@ final class Host implements AutoCloseable {
         .filter(it -> it.isTakenOver() && it.hasWriter())
         .forEach(it ->
             scheduler.fail(
-                "late", "a guest writes, and its lease in " + it.spec.name() + " is free"));
+                Invariant.LATE, "a guest writes, and its lease in " + it.spec.name() + " is free"));
     wdmd.tick();
     scheduler.after(SECOND / 4, this::check);
   }
@@ -139,7 +140,7 @@ final class Host implements AutoCloseable {
     isReset = true;
     count("reset");
     if (scheduler.now() > resetJustifiedUntil) {
-      scheduler.fail("needless", "the host was reset");
+      scheduler.fail(Invariant.NEEDLESS, "the host was reset");
     }
     scheduler.stop();
   }

@@ -7,6 +7,7 @@ import dev.leasehold.daemon.watchdog.WatchdogSettings;
 import dev.leasehold.linux.watchdog.KernelWatchdogs;
 import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.host.SimProcess;
+import dev.leasehold.simulator.kernel.Invariant;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -82,7 +83,7 @@ public final class WatchdogScript {
       case "A", "B" -> inStore(host.stores.get(line.charAt(0) - 'A'), line.substring(2));
       case "expect" -> {
         if (!holds(line.substring("expect ".length()))) {
-          host.scheduler.fail("expectation", line);
+          host.scheduler.fail(Invariant.EXPECTATION, line);
         }
       }
       default -> onHost(line);
