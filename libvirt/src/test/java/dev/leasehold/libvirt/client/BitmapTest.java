@@ -2,6 +2,7 @@
 package dev.leasehold.libvirt.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
 import java.util.Map;
@@ -11,7 +12,7 @@ class BitmapTest {
   private static final Bitmap AWKWARD = new Bitmap("top", "a \"}\\", true);
 
   @Test
-  void onlyPersistentBitmapsAreRead() {
+  void onlyPersistentBitmapsAreRead() throws LibvirtException {
     String answer =
         """
         {"return": [
@@ -28,6 +29,12 @@ class BitmapTest {
     assertThat(Bitmap.byNode(answer))
         .isEqualTo(
             Map.of("top", List.of(AWKWARD, new Bitmap("top", "daily", false)), "file", List.of()));
+  }
+
+  @Test
+  void anAnswerThatIsCutOffIsRefused() {
+    assertThatThrownBy(() -> Bitmap.byNode("{\"return\": [{\"node-name\": \"top\"},"))
+        .isInstanceOf(LibvirtException.class);
   }
 
   @Test
