@@ -661,18 +661,6 @@ scene_hardware_watchdog() { # The same on kvm1, which runs in QEMU for this scen
 
 daemon_pid() { on "$1" systemctl show --value -p MainPID leasehold; } # HOST
 
-# The packages must refuse a host whose guests would get HA by the upgrade, and leave the daemon alone.
-refuses_upgrade_outside_ha() {
-  local before state='systemctl show -p MainPID leasehold && dpkg-query --status leasehold leasehold-runtime'
-  on kvm1 'echo "restart_guests = \"none\"" >>/etc/leasehold/leasehold.conf'
-  before=$(on kvm1 "$state")
-  ! install_packages kvm1 >refusal 2>&1 || fail 'kvm1 was upgraded in spite of its restart_guests'
-  grep -o 'sed -i .*leasehold.conf' refusal >remedy || fail "the refusal does not name the way out: see $PWD/refusal"
-  all_write
-  [ "$(on kvm1 "$state")" = "$before" ] || fail 'the refused upgrade has changed the daemon or the packages of kvm1'
-  on kvm1 "$(head -n 1 remedy)"
-}
-
 upgrade_host() { # HOST
   local former
   former=$(daemon_pid "$1")
@@ -680,26 +668,15 @@ upgrade_host() { # HOST
   [ "$(daemon_pid "$1")" != "$former" ] || fail "$1 still runs the daemon of the previous version"
 }
 
-# The two versions cannot log in to each other with the keys of Leasehold. Only the lab's hosts have other keys, those of root.
-refuses_return_without_keys_of_root() {
-  on_both 'mv .ssh/id_ed25519 .ssh/hidden'
-  ! on kvm1 leasehold drain --end --bring-back || fail 'guests have come back without a login'
-  prints kvm1 'leasehold check' 'kvm2 has published no ssh keys for migrations; upgrade Leasehold there' || fail 'check does not advise the upgrade of kvm2'
-  on_both 'mv .ssh/hidden .ssh/id_ed25519'
-  runs kvm2 web1 && runs kvm2 vault || fail 'the refused return has disturbed a guest'
-}
-
 scene_upgrade() { # Both hosts have the previous version. kvm1 is upgraded in a drain, and kvm2 under its guest. Then kvm2 dies.
   stage_protected "$run/earlier"
   note "from $(dpkg-deb -f "$run"/earlier/leasehold_*.deb Version)"
-  refuses_upgrade_outside_ha
   all_write
   await_offers
   on kvm1 leasehold drain
   skip_notifications # Only the notifications from the first upgrade on are judged.
 
   upgrade_host kvm1
-  refuses_return_without_keys_of_root
   on kvm1 leasehold drain --end --bring-back
   runs kvm1 web1 && runs kvm1 vault || fail 'the guests that the previous version has moved off kvm1 have not come back'
   [ "$(defined kvm2)" = db2 ] || fail "kvm2 defines $(defined kvm2)"

@@ -5,21 +5,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.state.RecordDirectory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Map;
+import java.util.UUID;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * Which hosts {@code before-upgrade} refuses. The scene {@code upgrade} of the stock lab plays a
- * refusal with the real packages.
- */
+/** Which hosts {@code before-upgrade} refuses. */
 class BeforeUpgradeTest {
   private static final Tool.Result ACCEPTED = new Tool.Result(0, "");
 
@@ -49,25 +48,56 @@ class BeforeUpgradeTest {
   }
 
   @Test
-  void aVersionBefore060IsRefused() throws Exception {
+  void aVersionBefore050IsRefusedWithItsSteps() throws Exception {
     fakeProgram("dpkg-query", "printf 0.50.0");
     assertThat(run("upgrade")).isEqualTo(ACCEPTED);
-    fakeProgram("dpkg-query", "printf 0.5.0");
+    fakeProgram("dpkg-query", "printf 0.2.0");
+    assertThat(refusal()).contains("install and start 0.3.0, then 0.4.0, then 0.5.0, as");
+    fakeProgram("dpkg-query", "printf 0.4.0");
     String refusal = refusal();
-    assertThat(refusal).contains("has version 0.5.0", "0.6.0 on all hosts first", "keep running");
-    assertThat(run("install", "0.5.0").out()).as("after a removal").isEqualTo(refusal);
+    assertThat(refusal)
+        .contains(
+            "has version 0.4.0",
+            "install and start 0.5.0, as",
+            "build/previous-packages",
+            "keep running");
+    assertThat(run("install", "0.4.0").out()).as("after a removal").isEqualTo(refusal);
 
     fakeProgram("dpkg-query", "exit 1");
-    fakeProgram("rpm", "printf 0.5.0");
+    fakeProgram("rpm", "printf 0.4.0");
     assertThat(run("2")).as("under rpm").isEqualTo(new Tool.Result(1, refusal));
   }
 
   @Test
   void aFirstInstallationAndARollbackOfDpkgAreNotRefused() throws Exception {
-    fakeProgram("dpkg-query", "printf 0.5.0");
+    fakeProgram("dpkg-query", "printf 0.4.0");
     assertThat(run("install")).isEqualTo(ACCEPTED);
     assertThat(run("1")).isEqualTo(ACCEPTED);
-    assertThat(run("abort-upgrade", "0.5.0")).isEqualTo(ACCEPTED);
+    assertThat(run("abort-upgrade", "0.4.0")).isEqualTo(ACCEPTED);
+  }
+
+  @Test
+  void version050IsUpgradedWithTheChecksOfVersion060() throws Exception {
+    fakeProgram("dpkg-query", "printf 0.5.0");
+    assertThat(run("upgrade")).isEqualTo(ACCEPTED);
+    setForCluster("all");
+    optOut();
+    assertThat(refusal()).contains(configuration + " no longer keeps");
+  }
+
+  @Test
+  void onlyTheLeaseElementThatStandsForNetworkDisksIsRefused() throws Exception {
+    fakeProgram("dpkg-query", "printf 0.5.0");
+    UUID uuid = new UUID(1, 2);
+    String guest = "<domain>\n  <uuid>" + uuid + "</uuid>\n<lease><key>%s</key></lease></domain>";
+    Path defined = Files.createDirectories(directory.resolve("qemu")).resolve("web1.xml");
+    Files.writeString(defined, guest.formatted("another"));
+    assertThat(run("upgrade")).isEqualTo(ACCEPTED);
+
+    Files.writeString(defined, guest.formatted(LeaseName.ofPath("network:" + uuid)));
+    assertThat(refusal()).contains("virsh edit web1");
+    Files.move(defined, Files.createDirectories(directory.resolve("running")).resolve("web1.xml"));
+    assertThat(refusal()).as("while it still runs with the element").contains("guest web1");
   }
 
   @ParameterizedTest

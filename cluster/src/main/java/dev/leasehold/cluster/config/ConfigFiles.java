@@ -126,12 +126,14 @@ public final class ConfigFiles {
         Set.of());
   }
 
-  /**
-   * Returns the file beside {@code leasehold.conf} that has the commands, which may contain
-   * secrets. Only a suffix is added, so the same rule finds the copy in {@link LastStart}.
-   */
+  /** Returns the file of a configuration that has the commands, which may contain secrets. */
   public static Path privateFileOf(Path ours) {
-    return Path.of(ours + ".private");
+    return PrivateDirectory.find(ours, privateNameOf(ours));
+  }
+
+  /** Returns the name of the {@linkplain #privateFileOf private file} of a configuration. */
+  public static String privateNameOf(Path ours) {
+    return ours.getFileName() + ".private";
   }
 
   /** Like {@link #read}, but Leasehold's file must exist, because the user has named it. */
@@ -249,8 +251,8 @@ public final class ConfigFiles {
         // libvirt's file must mean to us only what it means to libvirt.
         ConfValue value = original ? setting.value() : key.get().type().plain(setting.value());
         found.put(key.get(), new Found(place, value));
-      } else if (name.equals(Key.RETIRED)) {
-        remarks.add(place + ": " + Key.RETIRED_NOTICE + "; remove the line");
+      } else if (Key.REMOVED.containsKey(name)) {
+        remarks.add(place + ": " + Key.REMOVED.get(name) + "; remove the line");
       } else if (!original) {
         throw new ConfException(place, unknown(name, false));
       } else if (name.equals(Key.OBSOLETE)) {

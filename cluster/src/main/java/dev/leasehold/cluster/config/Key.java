@@ -3,6 +3,7 @@ package dev.leasehold.cluster.config;
 
 import java.util.Arrays;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
@@ -58,6 +59,21 @@ public enum Key {
   /** Tells somebody who still sets {@link #RETIRED} why it has no effect. */
   public static final String RETIRED_NOTICE =
       RETIRED + " is no longer needed: every disk gets the strongest identity that is safe for it";
+
+  /**
+   * The keys that a stored file may still have, each with the reason why it has no effect. Such a
+   * key gives a remark and no error, because the daemon must start after an upgrade.
+   */
+  static final Map<String, String> REMOVED =
+      Map.of(
+          RETIRED,
+          RETIRED_NOTICE,
+          "fast_failover",
+          "fast_failover has no effect: for a fast failover, set isolation_tolerance to 5",
+          "max_hosts",
+          "max_hosts is no longer needed: a new lease has room for every host that has ever joined",
+          "protect_backing_files",
+          "protect_backing_files has no effect: backing files always have shared leases");
 
   /** The keys that libvirt's plugin handles itself, with any daemon, from libvirt 12.8 on. */
   static final Set<String> OF_THE_PLUGIN = Set.of("check_disk_lease_owner");

@@ -325,6 +325,13 @@ class ConfigFilesTest {
   }
 
   @Test
+  void theKeysThatVersion050HasIgnoredAreStillIgnored() throws ConfException {
+    ConfigFiles files = read("fast_failover = 1\nmax_hosts = 8\nprotect_backing_files = 0", "");
+    assertThat(files.config()).isEqualTo(config(""));
+    assertThat(files.remarks()).hasSize(3).allMatch(remark -> remark.endsWith("remove the line"));
+  }
+
+  @Test
   void aFileThatWasNamedMustExist() {
     assertThatThrownBy(() -> ConfigFiles.readNamed(Path.of("/no/such.conf"), Path.of("/no/q.conf")))
         .hasMessage("/no/such.conf: there is no such file");
