@@ -28,7 +28,7 @@ class DaemonInquiryTest {
 
   @TempDir private Path directory;
 
-  /** A daemon of 0.6.0 answers nothing to a request that it does not know. */
+  /** A daemon of another version answers nothing to a request that it does not know. */
   @Test
   void aDaemonThatSaysNothingNeedsARestart() throws Exception {
     LeaseDirectory leases = LeaseDirectory.ofDaemon(directory.toString());

@@ -62,7 +62,7 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
       }
       case RenewalAnswer answer -> {
         body.putShort(RENEWAL_ANSWER).putShort((short) (answer.hasDoubts() ? 1 : 0));
-        // Version 0.6.0 ignores the field of the witness here, and takes any detail for a doubt.
+        // This answer names its witness as the member, so the field of the witness is free.
         put(body, answer.witness(), answer.isPrepared() ? 1 : 0, Duration.ZERO, answer.nonce());
         body.putLong(answer.timestamp()).put(answer.signature().bytes());
       }

@@ -196,7 +196,7 @@ public final class HostConnections {
           .formatted(to);
     }
     if (!error.contains(SshFiles.USER + "@")) {
-      return "%s has published no ssh keys for migrations; upgrade Leasehold there if it is older, and run there: leasehold setup --cluster DIRECTORY"
+      return "%s has published no ssh keys for migrations; run there: leasehold setup --cluster DIRECTORY"
           .formatted(to);
     }
     return ("both hosts need the same cluster key and the right time, and \"journalctl -g %s\" on"

@@ -769,7 +769,6 @@ public final class GuestStore implements GuestRecords {
             .put("room", offer.room().memory())
             .putAll("huge_pages", offer.room().hugePages().stream().map(HugePages::text).toList())
             .put("fences", offer.fences())
-            .put("record_format", "2") // Version 0.6.0 sends no guest to a host without it.
             .putAll("agent", offer.agents().stream().map(String::valueOf).toList())
             .putAll("keys", offer.keys());
     offer.verdicts().putInto(fields);

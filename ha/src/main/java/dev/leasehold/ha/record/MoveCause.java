@@ -43,10 +43,6 @@ public record MoveCause(Code code, List<String> details, Optional<MoveCause> nex
             + " on another host"),
     /** The detail is the placement's summary of the obstacles that the hosts have published. */
     NO_TARGET("%s"),
-    /** Only a daemon of version 0.6 gives this cause. */
-    NO_ROOM(
-        "it needs %s MiB, and no other host has that much free; make room, or raise"
-            + " memory_overcommit"),
     NO_CARRIER(
         "%s has no carrier on %s; to move the guest there all the same: leasehold migrate %s %2$s"),
     GUEST_LOST_THERE(

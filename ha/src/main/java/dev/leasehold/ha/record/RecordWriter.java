@@ -210,8 +210,7 @@ final class RecordWriter {
   private static void seal(
       SealedFiles files, RecordVersion version, GuestRecord next, GuestArchive archive)
       throws IOException {
-    // Version 0.6.0 refuses a record without this field, or with a lower value than it has seen.
-    Fields head = version.putInto(RecordFormat.fields(next)).put("replaced_serial", Long.MAX_VALUE);
+    Fields head = version.putInto(RecordFormat.fields(next));
     files.write(
         RecordName.ofRecord(next.uuid(), version).text(),
         RecordFormat.KIND.encode(head),

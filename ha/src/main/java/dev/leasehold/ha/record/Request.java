@@ -89,10 +89,7 @@ public record Request(
      * check them again.
      */
     HOME,
-    /**
-     * The guest may go to a host on which it breaks a rule to stay together or apart. Version 0.6.0
-     * does not answer a request with this flag.
-     */
+    /** The guest may go to a host on which it breaks a rule to stay together or apart. */
     IGNORE_RULES,
     /** A stop destroys the guest. */
     FORCE,

@@ -42,8 +42,8 @@ public sealed interface Wish {
   static void put(Fields fields, Wish wish) {
     switch (wish) {
       case Stop it -> fields.put("wish", "stop").put("overdue", it.isOverdue());
-      // Version 0.6.0 knows this wish, and no other, by the field "destination".
-      case MoveCold it -> fields.put("destination", it.host()).put("overdue", it.isOverdue());
+      case MoveCold it ->
+          fields.put("wish", "move_cold").put("to", it.host()).put("overdue", it.isOverdue());
       case Migrate it ->
           fields.put("wish", "migrate").put("to", it.host()).put("overcommit", it.mayOvercommit());
       case Run it -> fields.put("wish", "run").put("to", it.host());
@@ -55,10 +55,12 @@ public sealed interface Wish {
     boolean isOverdue = fields.find("overdue", Boolean::parseBoolean).orElse(false);
     return switch (fields.find("wish").orElse("")) {
       case "stop" -> Optional.of(new Stop(isOverdue));
+      case "move_cold" -> Optional.of(new MoveCold(fields.text("to"), isOverdue));
       case "migrate" ->
           Optional.of(
               new Migrate(fields.text("to"), fields.get("overcommit", Boolean::parseBoolean)));
       case "run" -> Optional.of(new Run(fields.text("to")));
+      // Versions 0.6.0 and 0.7.0 have stored a cold move in this field.
       default -> fields.find("destination").map(host -> new MoveCold(host, isOverdue));
     };
   }

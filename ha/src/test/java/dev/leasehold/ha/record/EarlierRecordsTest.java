@@ -93,6 +93,13 @@ class EarlierRecordsTest {
   }
 
   @Test
+  void aColdMoveKeepsItsDestination() throws DamagedRecordException {
+    Fields head = RecordFormat.fields(SampleRecords.of("web")).put("destination", "kvm2");
+
+    assertThat(RecordFormat.parse(head).wish()).contains(new Wish.MoveCold("kvm2", false));
+  }
+
+  @Test
   void aLeaseInARemovedStoreKeepsItsGuestFromFailingOver() throws DamagedRecordException {
     GuestRecord web = SampleRecords.of("web").withLeases(List.of());
     Fields lease =

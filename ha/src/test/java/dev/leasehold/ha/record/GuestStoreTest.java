@@ -13,7 +13,6 @@ import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
-import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.ha.host.DiskSuccession;
@@ -148,20 +147,6 @@ class GuestStoreTest {
                     3)));
     store.offer(offer);
     assertThat(store.offers()).contains(offer);
-  }
-
-  @Test
-  void recordsAndOffersHaveTheFieldsThatThePreviousVersionRequires() throws IOException {
-    store.offer(SampleOffers.of(2, 9000, List.of(), Map.of()));
-    store.keep(WEB, GuestArchive.EMPTY);
-
-    Records directory = RecordDirectory.runtime(Path.of(store.directory()), SealedFiles.MAX_BYTES);
-    SealedFiles files = new SealedFiles(directory, key, CLUSTER);
-    Fields offer = new RecordKind("offer", 1).decode(files.head("host-m2").orElseThrow());
-    String name = directory.names(RecordName.PREFIX).getFirst();
-    Fields record = RecordFormat.KIND.decode(files.head(name).orElseThrow());
-    assertThat(offer.text("record_format")).isEqualTo("2");
-    assertThat(record.text("replaced_serial")).isEqualTo(Long.toString(Long.MAX_VALUE));
   }
 
   @Test

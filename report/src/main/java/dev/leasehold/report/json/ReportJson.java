@@ -4,8 +4,6 @@ package dev.leasehold.report.json;
 import com.fasterxml.jackson.annotation.JsonEnumDefaultValue;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonPropertyOrder;
-import com.fasterxml.jackson.annotation.JsonSetter;
-import com.fasterxml.jackson.annotation.Nulls;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
@@ -93,10 +91,6 @@ public final class ReportJson {
 
     @JsonProperty(value = "offline_hosts", access = JsonProperty.Access.READ_ONLY)
     List<Report.OfflineHost> offline();
-
-    /** The daemon of an earlier version does not send this member. */
-    @JsonSetter(nulls = Nulls.AS_EMPTY)
-    List<Report.Absence> absences();
   }
 
   /**

@@ -139,7 +139,7 @@ class ReportJsonTest {
 """
 {"version":1,"host":{"name":"kvm1","obstacle":null,"joined_by":null,"watchdog_off":null},
  "hosts":[],"offline_hosts":[],"stores":[],"problems":[],"deleted_guests":[],
- "problems_of_others":[],"ended_incidents":[],
+ "problems_of_others":[],"ended_incidents":[],"absences":[],
              "outages":[{"store":"/l","leasehold_format":true,"obstacle":null,"tolerance_seconds":900,
    "failover_seconds":80,"witnesses":[],"announced_until":null,"note":null}],
  "guests":[{"name":"web","uuid":null,"state":"new_state","host":"kvm1","protected":true,

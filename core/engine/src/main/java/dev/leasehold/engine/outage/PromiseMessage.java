@@ -42,7 +42,7 @@ public sealed interface PromiseMessage {
    * Asks a host for its last renewal, to detect split storage (docs/internals/split-storage.md). It
    * asks for no promise. It is sent each second, and so is also a heartbeat.
    *
-   * @param asker the host id that asks; 0 in the questions of version 0.6.0
+   * @param asker the host id that asks
    * @param witness the host id that is asked
    * @param nonce a random number that the answer repeats, so that an older answer is not accepted
    */
