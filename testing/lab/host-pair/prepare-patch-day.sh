@@ -4,7 +4,7 @@
 set -eu
 
 # The playbook waits until any host may be lost, which without a watchdog needs a fence_command. No host is lost here.
-(umask 077; echo 'fence_command = "false"' >/etc/leasehold/leasehold.conf.private)
+(umask 077; echo 'fence_command = "false"' >/etc/leasehold/private/leasehold.conf.private)
 systemctl restart leasehold
 
 # All hosts run on one kernel, but Ansible and the daemon must see a new boot id after each boot.

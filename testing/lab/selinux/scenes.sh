@@ -66,7 +66,7 @@ scene_setup() { # The README's commands, under running guests, and a notify_comm
   install_rpms kvm2
   wait $!
   for host in "${hosts[@]}"; do
-    on $host 'cat >>/etc/leasehold/leasehold.conf.private' <<'END'
+    on $host 'cat >>/etc/leasehold/private/leasehold.conf.private' <<'END'
 notify_command = 'echo "See leasehold events" | mail -s "$LEASEHOLD_HOST: $LEASEHOLD_TEXT" root'
 END
   done

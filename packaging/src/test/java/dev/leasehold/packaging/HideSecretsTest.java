@@ -3,10 +3,14 @@ package dev.leasehold.packaging;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LastStart;
+import dev.leasehold.cluster.config.PrivateDirectory;
 import dev.leasehold.cluster.key.ClusterKey;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -33,6 +37,10 @@ class HideSecretsTest {
     return etc.resolve("private").resolve(name);
   }
 
+  private Path inEffect(String name) {
+    return PrivateDirectory.find(etc.resolve("leasehold.conf"), name);
+  }
+
   private static String modeOf(Path file) throws Exception {
     return PosixFilePermissions.toString(Files.getPosixFilePermissions(file));
   }
@@ -42,11 +50,11 @@ class HideSecretsTest {
     assertThat(run()).isEmpty();
     assertThat(modeOf(etc.resolve("private"))).isEqualTo("rwx------");
     assertThat(modeOf(etc.resolve(COMMANDS))).isEqualTo("rw-------");
-    assertThat(ClusterKey.find(etc.resolve(KEY))).isEmpty();
+    assertThat(ClusterKey.find(inEffect(KEY))).isEmpty();
 
     ClusterKey key = ClusterKey.generate();
-    key.write(etc.resolve(KEY));
-    assertThat(etc.resolve(KEY)).isSymbolicLink();
+    key.write(inEffect(KEY));
+    assertThat(etc.resolve(KEY)).isSymbolicLink().hasContent(key.text());
     assertThat(hidden(KEY)).hasContent(key.text());
   }
 
@@ -56,9 +64,13 @@ class HideSecretsTest {
     key.write(etc.resolve(KEY));
     Files.writeString(etc.resolve(KEY + ".replaced-1"), "older");
     Files.writeString(etc.resolve(COMMANDS), "commands");
+    assertThat(inEffect(KEY)).isEqualTo(etc.resolve(KEY));
+    Files.createDirectory(etc.resolve("private"));
+    assertThat(inEffect(KEY)).as("after a run that has failed").isEqualTo(etc.resolve(KEY));
 
     assertThat(run() + run()).isEmpty();
 
+    assertThat(inEffect(KEY)).isEqualTo(hidden(KEY));
     assertThat(etc.resolve(KEY).toRealPath()).isEqualTo(hidden(KEY).toRealPath());
     assertThat(ClusterKey.read(etc.resolve(KEY)).ids()).isEqualTo(key.ids());
     assertThat(etc.resolve(COMMANDS)).isSymbolicLink().hasContent("commands");
@@ -83,9 +95,30 @@ class HideSecretsTest {
   }
 
   @Test
-  void theLinkOfAnAdministratorStays() throws Exception {
+  void theLinksOfAnAdministratorStayInEffect() throws Exception {
+    Path vault = Files.createDirectory(etc.resolve("vault"));
+    Files.writeString(vault.resolve("key"), "key");
     Files.createSymbolicLink(etc.resolve(KEY), Path.of("vault/key"));
+    Files.createSymbolicLink(etc.resolve(COMMANDS), vault.resolve("commands"));
+
+    assertThat(run() + run()).isEmpty();
+
+    assertThat(inEffect(KEY).toRealPath()).isEqualTo(vault.resolve("key").toRealPath());
+    assertThat(Files.readSymbolicLink(inEffect(COMMANDS))).isEqualTo(vault.resolve("commands"));
+    assertThat(vault.resolve("commands")).doesNotExist();
+  }
+
+  @Test
+  void theSecretsAreFoundWithoutTheirLinks() throws Exception {
     run();
-    assertThat(Files.readSymbolicLink(etc.resolve(KEY))).isEqualTo(Path.of("vault/key"));
+    Files.writeString(hidden(COMMANDS), "fence_command = 'off'");
+    Files.delete(etc.resolve(COMMANDS));
+    Path configuration = etc.resolve("leasehold.conf");
+
+    assertThat(ConfigFiles.read(configuration, etc.resolve("none")).config().fenceCommand())
+        .contains("off");
+    assertThat(LastStart.copyOf(hidden(COMMANDS), List.of(configuration, hidden(COMMANDS))))
+        .as("the copy from which a daemon starts if the files have a mistake")
+        .isEqualTo(ConfigFiles.privateFileOf(LastStart.copyOf(configuration)));
   }
 }

@@ -29,7 +29,7 @@ class MailRuns {
           set -e; install-packages /mnt/share/leasehold*.deb
           echo '127.0.1.1 kvm1' >>/etc/hosts
           echo 'io_timeout = 3' >>/etc/leasehold/leasehold.conf
-          echo 'notify_command = "! test -e /root/hook || . /root/hook"' >>/etc/leasehold/leasehold.conf.private
+          echo 'notify_command = "! test -e /root/hook || . /root/hook"' >>/etc/leasehold/private/leasehold.conf.private
           systemctl stop exim4 # A run of its queue would make up for a delivery that was killed.
           """);
       host.until(

@@ -49,7 +49,7 @@ public final class TestNotifyCommand extends Subcommand {
     if (failure.isPresent()) {
       throw new Failure(
           ExitCode.NO,
-          "the test has failed: %s\nMail needs a mailer, such as the package postfix, and an address: leasehold settings notify_mail ADDRESS\nAfter a change of notify_command in /etc/leasehold/leasehold.conf.private, run: systemctl restart leasehold"
+          "the test has failed: %s\nMail needs a mailer, such as the package postfix, and an address: leasehold settings notify_mail ADDRESS\nAfter a change of notify_command in /etc/leasehold/private/leasehold.conf.private, run: systemctl restart leasehold"
               .formatted(Printable.line(failure.get())));
     }
     terminal.print("A test notification was sent. Check that it has arrived.\n");

@@ -2,6 +2,7 @@
 package dev.leasehold.cli.setup;
 
 import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.PrivateDirectory;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.state.Records;
@@ -34,7 +35,7 @@ record SetupHost(
   }
 
   Path keyFile() {
-    return conf.resolveSibling(ClusterKey.FILE.getFileName());
+    return PrivateDirectory.find(conf, ClusterKey.FILE_NAME);
   }
 
   HostSystem system() {

@@ -33,6 +33,18 @@ public final class LastStart {
   }
 
   /**
+   * Returns the path of the copy of one among several files. The copy of a private file is where a
+   * reader of its configuration's copy looks for it.
+   */
+  public static Path copyOf(Path file, List<Path> all) {
+    return all.stream()
+        .filter(other -> file.endsWith(ConfigFiles.privateNameOf(other)))
+        .findFirst()
+        .map(configuration -> ConfigFiles.privateFileOf(copyOf(configuration)))
+        .orElseGet(() -> copyOf(file));
+  }
+
+  /**
    * Returns the rule by which this host's daemon names the leases of local disks. The copy of
    * {@code leasehold.conf} takes precedence over the file, because an edit takes effect only when
    * the daemon is restarted. If neither can be read, no disk is local.

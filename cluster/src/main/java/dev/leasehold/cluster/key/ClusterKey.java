@@ -3,6 +3,7 @@ package dev.leasehold.cluster.key;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.ParsedFiles;
+import dev.leasehold.cluster.config.PrivateDirectory;
 import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.linux.Account;
@@ -43,11 +44,11 @@ import javax.crypto.spec.SecretKeySpec;
  * (12 bytes), and the ciphertext with its tag (16 bytes). Immutable.
  */
 public final class ClusterKey {
-  /**
-   * The name by which a host finds its key. The packages make it a link into a directory that
-   * QEMU's user cannot enter (docs/decisions/0131-secrets-lie-in-a-private-directory.md).
-   */
-  public static final Path FILE = ConfigFiles.LEASEHOLD.resolveSibling("cluster.key");
+  /** The name of the file that has the key. */
+  public static final String FILE_NAME = "cluster.key";
+
+  /** The path of this host's key. */
+  public static final Path FILE = PrivateDirectory.find(ConfigFiles.LEASEHOLD, FILE_NAME);
 
   /** The command that brings the key from another host to this one. */
   public static final String FETCH = "ssh HOST leasehold key export | leasehold key import";

@@ -152,7 +152,7 @@ public final class ConfigurationFiles {
       return;
     }
     for (Path file : files) {
-      Path copy = LastStart.copyOf(file);
+      Path copy = LastStart.copyOf(file, files);
       if (Files.isRegularFile(file)) {
         try {
           OwnDirectory.make(LastStart.directory());

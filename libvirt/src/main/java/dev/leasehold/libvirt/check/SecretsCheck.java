@@ -3,6 +3,7 @@ package dev.leasehold.libvirt.check;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.PrivateDirectory;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.key.ClusterKey;
@@ -63,7 +64,7 @@ public final class SecretsCheck {
    * it, so an installation without it gets no warning.
    */
   public static List<Problem> ofPrivateDirectory(Path configuration) {
-    Path directory = configuration.resolveSibling("private");
+    Path directory = PrivateDirectory.of(configuration);
     Set<PosixFilePermission> mode;
     try {
       mode = Files.getPosixFilePermissions(directory);
@@ -75,8 +76,8 @@ public final class SecretsCheck {
         || mode.contains(PosixFilePermission.OTHERS_EXECUTE)) {
       faults.add("other users can enter " + directory);
     }
-    Path key = configuration.resolveSibling(ClusterKey.FILE.getFileName());
-    for (Path secret : List.of(key, ConfigFiles.privateFileOf(configuration))) {
+    for (String name : List.of(ClusterKey.FILE_NAME, ConfigFiles.privateNameOf(configuration))) {
+      Path secret = configuration.resolveSibling(name);
       if (Files.isRegularFile(secret, LinkOption.NOFOLLOW_LINKS)) {
         faults.add(secret + " is a file, and no link into " + directory);
       }
