@@ -15,6 +15,8 @@
     <test.parallel>true</test.parallel>
     <test.classes>same_thread</test.classes>
     <test.parallelism>3</test.parallelism>
+    <!-- Only the slow tests need the packages. The profiles below say which builds make them. -->
+    <packages.skip>true</packages.skip>
   </properties>
 
   <dependencies>
@@ -101,6 +103,7 @@
               <goal>exec</goal>
             </goals>
             <configuration>
+              <skip>${packages.skip}</skip>
               <executable>${java.home}/bin/java</executable>
               <classpathScope>compile</classpathScope>
               <arguments>
@@ -132,4 +135,40 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <id>quick</id>
+      <activation>
+        <property>
+          <name>quick</name>
+        </property>
+      </activation>
+      <properties>
+        <packages.skip>false</packages.skip>
+      </properties>
+    </profile>
+    <profile>
+      <id>slow</id>
+      <activation>
+        <property>
+          <name>slow</name>
+        </property>
+      </activation>
+      <properties>
+        <packages.skip>false</packages.skip>
+      </properties>
+    </profile>
+    <profile>
+      <id>named-tests</id>
+      <activation>
+        <property>
+          <name>test</name>
+        </property>
+      </activation>
+      <properties>
+        <packages.skip>false</packages.skip>
+      </properties>
+    </profile>
+  </profiles>
 </project>

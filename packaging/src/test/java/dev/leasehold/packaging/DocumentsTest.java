@@ -8,6 +8,7 @@ import dev.leasehold.console.args.CommandLines;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.sanlockcommand.Usage;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,6 +36,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * &lt;!-- commands: none -->             no commands
  * </pre>
  */
+@Slow
 class DocumentsTest {
   private static final Path IMAGE = Tool.TARGET.resolve("root");
   private static final String MARK = "<!-- commands: ";

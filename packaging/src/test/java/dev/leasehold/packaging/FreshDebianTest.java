@@ -4,6 +4,7 @@ package dev.leasehold.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
@@ -23,6 +24,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @NeedsRoot
 @Order(2) // This class takes long, so it begins early.
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class FreshDebianTest {
   static final String GUEST =
       """

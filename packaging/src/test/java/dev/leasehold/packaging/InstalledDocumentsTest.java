@@ -4,6 +4,7 @@ package dev.leasehold.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cli.Main;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -16,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
 /** A reader who has the package and no sources can follow every link of the installed manual. */
+@Slow
 class InstalledDocumentsTest {
   private static final Path DOCUMENTS = Tool.TARGET.resolve("root/usr/share/doc/leasehold");
   private static final Pattern NAMED = Pattern.compile("docs/([a-z/-]+\\.md)");

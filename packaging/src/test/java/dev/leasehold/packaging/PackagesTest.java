@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cli.Main;
 import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +23,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
 /** What is in the packages, by the tools of the systems they are for. */
+@Slow
 class PackagesTest {
   private static final Path ROOT = Tool.TARGET.resolve("root");
 

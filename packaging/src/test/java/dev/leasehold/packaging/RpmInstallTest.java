@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.Test;
  * in a root that has a shell and little else.
  */
 @NeedsRoot
+@Slow
 class RpmInstallTest {
   /** What the scripts call. */
   private static final List<String> PROGRAMS =

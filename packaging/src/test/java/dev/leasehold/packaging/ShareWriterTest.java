@@ -4,6 +4,7 @@ package dev.leasehold.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.TestScripts;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  */
 @NeedsRoot
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class ShareWriterTest {
   private static final String LOCKSPACE = "/mnt/share/leases/__LIBVIRT__DISKS__";
   private static final String COMMANDS = "/etc/leasehold/leasehold.conf.private";

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -31,6 +32,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 @ResourceLock("site-recovery") // The class runs beside other classes, but its methods run in turn.
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Slow
 class SiteRecoveryTest {
   private static final String SETUP =
       "leasehold setup --yes --accept shared --accept watchdog --no-watchdog /srv/nas/leases";

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -15,6 +16,7 @@ import org.junit.jupiter.api.Test;
  * Who guards guests when the package is installed, by what processes are and not by their names.
  */
 @NeedsRoot
+@Slow
 class TakeOverTest {
   private static final Path SCRIPT =
       Tool.SOURCES.resolve("packaging/src/main/files/bin/take-over").toAbsolutePath();

@@ -18,6 +18,7 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.TemporaryName;
+import dev.leasehold.testkit.Slow;
 import java.io.RandomAccessFile;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
@@ -309,6 +310,7 @@ class CleanerTest {
 
   /** Starters on two hosts and a cleanup on a third, which never stops, on a few disks. */
   @Test
+  @Slow
   void neverTwoHoldersHoweverCleanupAndStartersMeet() throws Exception {
     try (LeaseDir dir = new LeaseDir()) {
       Starters starters = new Starters(dir, List.of(dir.host("a"), dir.host("b")));

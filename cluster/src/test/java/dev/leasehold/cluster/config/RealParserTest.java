@@ -4,6 +4,7 @@ package dev.leasehold.cluster.config;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -16,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The samples shown to libvirt's own parser, through virtlockd. */
+@Slow
 class RealParserTest {
   private static final Path VIRTLOCKD = Path.of("/usr/sbin/virtlockd");
   private static final Pattern REFUSAL =

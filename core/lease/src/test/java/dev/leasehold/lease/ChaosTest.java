@@ -14,6 +14,7 @@ import dev.leasehold.lease.fake.TransferOutcome;
 import dev.leasehold.ondisk.BallotArea;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.testkit.Slow;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.Test;
  * <p>A failing seed replays with {@code -Dleasehold.seed=SEED -Dleasehold.runs=1}, and tells every
  * step with {@code -Dleasehold.trace=true}.
  */
+@Slow
 class ChaosTest {
   private static final int HOSTS = 4;
   private static final int ROUNDS = 4;

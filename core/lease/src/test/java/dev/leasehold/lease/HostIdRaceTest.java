@@ -11,6 +11,7 @@ import dev.leasehold.lease.fake.TransferOutcome;
 import dev.leasehold.ondisk.HostBitmap;
 import dev.leasehold.ondisk.HostEvent;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.testkit.Slow;
 import java.time.Duration;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -44,6 +45,7 @@ class HostIdRaceTest {
 
   @ParameterizedTest(name = "{0}, {1} hosts, {2} surprises")
   @CsvSource({"free,2,2", "free,3,1", "abandoned,2,1"})
+  @Slow
   void onlyOneHostHasTheId(String state, int hosts, int budget) {
     long runs =
         Interleaver.explore(

@@ -14,6 +14,7 @@ import dev.leasehold.lease.fake.TransferOutcome;
 import dev.leasehold.ondisk.BallotArea;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.testkit.Slow;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -188,6 +189,7 @@ class InterleavingTest {
 
   @ParameterizedTest
   @CsvSource({"EXCLUSIVE,EXCLUSIVE,5", "EXCLUSIVE,SHARED,4", "SHARED,SHARED,4"})
+  @Slow
   void twoHostsInEveryOrder(HoldMode first, HoldMode second, int budget) {
     explore(
         first + " and " + second,
@@ -206,6 +208,7 @@ class InterleavingTest {
     "EXCLUSIVE,EXCLUSIVE,2,2",
     "SHARED,EXCLUSIVE,2,1"
   })
+  @Slow
   void twoHostsWithWritesThatFailOrHang(HoldMode first, HoldMode second, int rounds, int budget) {
     explore(
         first + " and " + second + " x " + rounds + ", with faults",
@@ -239,6 +242,7 @@ class InterleavingTest {
 
   @ParameterizedTest
   @CsvSource({"true,false,3", "true,true,2", "false,false,2"})
+  @Slow
   void aHandoverInEveryOrder(boolean convertsBack, boolean hasFaults, int budget) {
     explore(
         (convertsBack ? "a failed hand-over" : "a hand-over and a rival")
@@ -262,6 +266,7 @@ class InterleavingTest {
 
   /** Longer runs than can all be tried: hosts that come again and again, and many faults. */
   @Test
+  @Slow
   void manyHostsManyTimes() {
     long first = Long.getLong("leasehold.seed", new Random().nextLong());
     int runs = Integer.getInteger("leasehold.runs", 2_000);

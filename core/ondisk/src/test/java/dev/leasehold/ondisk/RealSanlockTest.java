@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -22,6 +23,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** The real program reads what is written here, and does not see the notes. */
+@Slow
 class RealSanlockTest {
   private static final Name LS0 = Name.of("LS0");
   private static final Name RES1 = Name.of("RES1");

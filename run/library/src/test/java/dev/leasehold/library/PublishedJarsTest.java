@@ -4,6 +4,7 @@ package dev.leasehold.library;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The library as its users get it. What it does is tested by {@code LibraryTest} in cli. */
+@Slow
 class PublishedJarsTest {
   private static final Path ROOT = Path.of(System.getProperty("leasehold.root"));
   private static final Path EXAMPLE = ROOT.resolve("run/library/example");

@@ -9,6 +9,7 @@ import dev.leasehold.ondisk.AreaImages;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,6 +27,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Everything that a user or a disk can get wrong: a clear error, and nothing is overwritten. */
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class BadInputTest {
   private static final String SPACE = "__LIBVIRT__DISKS__";
 

@@ -3,6 +3,7 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.RandomAccessFile;
@@ -16,6 +17,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Renewals and the stop of holders depend on no thread and no lock that reads outside input. */
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class BlockedDaemonTest {
   private static final int SECTOR = 512;
 

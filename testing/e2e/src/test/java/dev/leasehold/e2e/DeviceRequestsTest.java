@@ -19,6 +19,7 @@ import dev.leasehold.ha.record.RunId;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.DeviceLayout;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -32,6 +33,7 @@ import org.junit.jupiter.api.Test;
 
 /** Requests to a daemon whose lease store is a device, for which a file stands. */
 @NeedsRoot
+@Slow
 class DeviceRequestsTest {
   private static final UUID CLUSTER = new UUID(1, 1);
   private static final UUID WEB = new UUID(0, 1);

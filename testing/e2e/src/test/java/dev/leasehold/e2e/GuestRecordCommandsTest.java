@@ -16,6 +16,7 @@ import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.RunId;
 import dev.leasehold.lease.Member;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -39,6 +40,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** The commands that read and remove the records of guests. The test itself writes the records. */
 @NeedsRoot
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class GuestRecordCommandsTest {
   private static final Instant THEN = Instant.now().minus(Duration.ofDays(31));
   private static final UUID OLD = new UUID(0, 1);

@@ -4,6 +4,7 @@ package dev.leasehold.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.InUse;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** {@code leasehold run} without a lease directory: a lock that its command has. */
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class LocalRunTest {
   private static final String[] LONG = {"--", "sh", "-c", "echo started; exec sleep 300"};
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.testkit.InUse;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** On one machine a disk that a run has is refused to others, by whichever name they ask for it. */
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class OneDiskTest {
   private static final String[] LONG = {"--", "sh", "-c", "echo started; exec sleep 300"};
   private static final String[] NEVER = {"--", "echo", "never"};

@@ -10,6 +10,7 @@ import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.VirtualTasks;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.Test;
 
 /** Checks which threads of a real daemon have real-time priority. */
 @NeedsRoot
+@Slow
 class RealTimeTest {
   private static final String WITH_PROCESSORS =
       "env LEASEHOLD_HIGH_PRIORITY=1 JAVA_TOOL_OPTIONS=-XX:ActiveProcessorCount=";

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.testkit.InUse;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** {@code leasehold run} as its users know it: the command, its exit code, who is refused. */
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class RunTest {
   /** Longer than one write takes on a busy machine. */
   private static final int IO_TIMEOUT = 3;

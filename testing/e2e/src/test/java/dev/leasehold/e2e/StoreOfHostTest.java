@@ -3,11 +3,13 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
 /** Where {@code leasehold run} takes its leases on a host that has a lease store. */
+@Slow
 class StoreOfHostTest {
   private static final String SHARED_DISK = "rbd:vms/web";
 

@@ -4,12 +4,14 @@ package dev.leasehold.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.JsonReader;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** The verification on storage that does nothing wrong; what lies is in {@code interop}. */
+@Slow
 class VerifyStorageTest {
 
   @Test

@@ -10,6 +10,7 @@ import dev.leasehold.linux.OwnName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.JsonReader;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** {@code status}, {@code why} and {@code dump}: what they say, and that they only look. */
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class ViewTest {
   private static final String[] LONG = {"--", "sh", "-c", "echo started; exec sleep 300"};
 

@@ -4,6 +4,7 @@ package dev.leasehold.example;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * A program that embeds the engine, on this machine's own storage. Its tests wait for joins: side
  * by side, but not beside other classes.
  */
+@Slow
 class OneWriterTest {
 
   /** Seconds. On a busy machine a transfer takes some now and then. */

@@ -14,6 +14,7 @@ import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderBuilder;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -37,6 +38,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * or a stricter one where that is decided (docs/decisions/0010), words that name the file, and not
  * a byte of it changed.
  */
+@Slow
 class BadLeaseInteropTest {
   private static final String SPACE = "LS0";
   private static final int IO_TIMEOUT = 6;

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.linux.Account;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.Test;
 /**
  * A C program with the real libsanlock ({@code src/test/c/story.c}) cannot tell the daemons apart.
  */
+@Slow
 class CProgramTest {
   private Lab lab;
 

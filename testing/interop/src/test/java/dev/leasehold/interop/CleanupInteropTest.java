@@ -21,6 +21,7 @@ import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.io.LinuxStorage;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.testkit.JvmCommand;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,6 +42,7 @@ import org.junit.jupiter.api.Test;
 /**
  * Cleanup while hosts that run the C daemon start guests (docs/spec/libvirt-sanlock.md 8, row 3).
  */
+@Slow
 class CleanupInteropTest {
   private static final String SPACE = LeaseholdConfig.LOCKSPACE;
   private static final int IO_TIMEOUT = 4;

@@ -8,6 +8,7 @@ import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.engine.resource.CreatePolicy;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /** Several hosts want a lease that nobody has made yet; one of them makes it, already held. */
+@Slow
 class FirstLeaseInteropTest {
   private static final String SPACE = "LS0";
   private static final int ROUNDS = 60;

@@ -11,6 +11,7 @@ import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.BlockStore;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
@@ -26,6 +27,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Areas that we format are byte for byte those of the real program. */
+@Slow
 class FormatInteropTest {
   private static final Duration LIMIT = Duration.ofMinutes(5);
   private static final String LONG = "n".repeat(Name.SIZE);

@@ -10,6 +10,7 @@ import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.ondisk.Dblock;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.Test;
  * kernel's lock of the file otherwise, which a hung write to a FUSE file system holds).
  */
 @NeedsRoot
+@Slow
 class LeaseFaultInteropTest {
   private static final String SPACE = "LS0";
   private static final int AIO_TIMEOUT = -202;

@@ -13,6 +13,7 @@ import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -28,6 +29,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 @NeedsRoot // The daemon of sanlock 5 starts only for root.
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class LeaseholdFormatTest {
   private static final String SPACE = "LS0";
   private static final int IO_TIMEOUT = 3;

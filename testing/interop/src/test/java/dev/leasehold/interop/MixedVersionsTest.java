@@ -7,6 +7,7 @@ import static dev.leasehold.interop.SanlockRelease.TRIXIE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  */
 @NeedsRoot // The daemon of sanlock 5 starts only for root.
 @ResourceLock("cpu") // as in SocketContentionTest
+@Slow
 class MixedVersionsTest {
   private static final int SECONDS = Integer.getInteger("leasehold.versions.seconds", 10);
   private static final int IO_TIMEOUT = 4;

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.fail;
 
 import dev.leasehold.sanlockcommand.SanlockCommand;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  */
 @NeedsRoot // The daemon of sanlock 5 starts only for root.
 @Execution(ExecutionMode.CONCURRENT) // each test has a lab of its own, and mostly waits
+@Slow
 class NeverExpiresTest {
   private static final String SPACE = "LS0";
   private static final int IO_TIMEOUT = 3;

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.JvmCommand;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.Test;
  * with daemons that have what they ask for and with those that have not.
  */
 @NeedsRoot // The daemon of sanlock 5 starts only for root.
+@Slow
 class NewActionsTest {
   private static final String SPACE = "LS0";
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.linux.ffi.ProcessCalls;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  */
 @NeedsRoot // The daemon of sanlock 5 starts only for root.
 @Execution(ExecutionMode.CONCURRENT) // each test has a lab of its own, and mostly waits
+@Slow
 class NewFormatTest {
   private static final String SPACE = "LS0";
   private static final int IO_TIMEOUT = 3;

@@ -9,6 +9,7 @@ import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.Test;
  * A C host and one of ours on the same leases: what one holds the other refuses, and what one asks
  * or tells the other gets.
  */
+@Slow
 class RefusalInteropTest {
   private static final String SPACE = "LS0";
   private static final int IO_TIMEOUT = 3;

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.interop.Watcher.Notification;
 import dev.leasehold.linux.ffi.ProcessCalls;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  */
 @NeedsRoot
 @Execution(ExecutionMode.CONCURRENT) // each test has a lab of its own, and mostly waits
+@Slow
 class RenewalFaultInteropTest {
   private static final String BAD = "BAD";
   private static final String GOOD = "GOOD";

@@ -3,6 +3,7 @@ package dev.leasehold.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  * held, and the daemon is as small as before. {@code -Dleasehold.soak.seconds=N} makes it longer.
  */
 @ResourceLock("cpu") // two that use all they can get would starve each other
+@Slow
 class SoakTest {
   private static final String SPACE = "LS0";
   private static final int SECONDS = Integer.getInteger("leasehold.soak.seconds", 15);

@@ -4,6 +4,7 @@ package dev.leasehold.interop;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,6 +17,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** A C daemon and one of ours in one lockspace, through the same libsanlock, in both directions. */
 @Execution(ExecutionMode.CONCURRENT) // each test has a lab of its own, and mostly waits
+@Slow
 class SocketClusterTest {
   private static final String SPACE = "LS0";
 

@@ -3,6 +3,7 @@ package dev.leasehold.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  * for the same leases; nobody ever meets another, and every owner gets a version of its own.
  */
 @ResourceLock("cpu") // two that use all they can get would starve each other
+@Slow
 class SocketContentionTest {
   private static final int SECONDS = Integer.getInteger("leasehold.contention.seconds", 20);
   private static final int IO_TIMEOUT = 4;

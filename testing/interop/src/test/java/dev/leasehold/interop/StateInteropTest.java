@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HostSector;
 import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.testkit.Slow;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.Test;
  * but for the times, they say what docs/spec/ondisk.md 6.6 asks for, and the real program prints
  * what we decode.
  */
+@Slow
 class StateInteropTest {
   private static final List<Lab> LABS = new ArrayList<>();
   private static Story theirs;

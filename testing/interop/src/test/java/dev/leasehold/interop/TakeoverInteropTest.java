@@ -10,6 +10,7 @@ import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.lease.OwnerWait;
 import dev.leasehold.linux.ffi.ProcessCalls;
 import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** What happens to the leases and the host ids of hosts that die, and of hosts that leave. */
 @Execution(ExecutionMode.CONCURRENT) // each test has a lab of its own, and mostly waits
+@Slow
 class TakeoverInteropTest {
   private static final String SPACE = "LS0";
 

@@ -7,7 +7,7 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.condition.EnabledIf;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
 /**
  * Marks a test, or a class of tests, that an ordinary user cannot run: it mounts a file system,
@@ -20,5 +20,5 @@ import org.junit.jupiter.api.condition.EnabledIf;
 @Retention(RetentionPolicy.RUNTIME)
 @Inherited
 @Tag("root")
-@EnabledIf(value = "dev.leasehold.testkit.Needs#isRoot", disabledReason = "needs root")
+@EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
 public @interface NeedsRoot {}

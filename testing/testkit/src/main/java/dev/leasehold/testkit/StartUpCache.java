@@ -39,7 +39,11 @@ final class StartUpCache {
       // The JVM refuses the cache if an agent is loaded.
       List<String> options = new ArrayList<>(CoverageAgent.prepare());
       options.addAll(List.of("-cp", System.getProperty("java.class.path")));
-      return options;
+      return List.copyOf(options);
+    }
+    if (!Needs.areSlowTestsWanted()) {
+      // The other tests start so few JVMs that the cache would cost more time than it saves.
+      return List.of("-cp", System.getProperty("java.class.path"));
     }
     try {
       Path directory = Files.createTempDirectory(Path.of("target").toAbsolutePath(), "jvm-");

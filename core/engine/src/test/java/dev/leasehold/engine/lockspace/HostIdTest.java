@@ -12,6 +12,7 @@ import dev.leasehold.lease.Predecessor;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.testkit.Slow;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -143,6 +144,7 @@ class HostIdTest {
   }
 
   @Test
+  @Slow
   void hostsThatStartTogetherEndWithDifferentIds() {
     for (long seed = 1; seed <= 20; seed++) {
       Lab.run(

@@ -9,6 +9,7 @@ import dev.leasehold.engine.resource.fake.Fault;
 import dev.leasehold.engine.resource.fake.Op;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.testkit.Slow;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -175,6 +176,7 @@ class ChaosTest {
   }
 
   @Test
+  @Slow
   void thereIsNeverMoreThanOneExclusiveHolder() throws Exception {
     int grants = 0;
     int conversions = 0;

@@ -3,6 +3,7 @@ package dev.leasehold.linux.io;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Slow;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -76,6 +77,7 @@ class IoThreadsTest {
   }
 
   @Test
+  @Slow
   void noJobIsLostBetweenEndingAndStarting() throws InterruptedException {
     // Threads retire all the time: each job either finds one in time or gets a new one.
     IoThreads threads = threads(Duration.ofNanos(1));

@@ -13,6 +13,7 @@ import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.Publication;
 import dev.leasehold.storage.StorageException;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -301,6 +302,7 @@ class LinuxStorageTest {
   }
 
   @Test
+  @Slow
   void namesThatWouldUseUpTheMemoryAreNotListed() throws IOException {
     Path file = Files.createFile(directory.resolve("file"));
     for (int i = 0; i < 54_000; i++) {

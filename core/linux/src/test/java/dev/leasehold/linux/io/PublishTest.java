@@ -17,6 +17,7 @@ import dev.leasehold.storage.Publication;
 import dev.leasehold.storage.StorageException;
 import dev.leasehold.storage.TemporaryName;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -311,6 +312,7 @@ class PublishTest {
   }
 
   @Test
+  @Slow
   void slowCallsMayTogetherTakeLongerThanTheTimeout() throws Exception {
     for (Op op : List.of(Op.OPEN, Op.FALLOCATE, Op.PWRITE, Op.SET_MODE, Op.SYNC, Op.LINK)) {
       calls.always(

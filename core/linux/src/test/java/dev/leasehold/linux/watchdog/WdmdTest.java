@@ -9,6 +9,7 @@ import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.StreamListener;
 import dev.leasehold.linux.socket.UnixSockets;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -131,6 +132,7 @@ class WdmdTest {
    * must stay until it has handled the clearing.
    */
   @Test
+  @Slow
   void hangsUpOnlyWhenTheClearingWasHandled() throws Exception {
     Path socket = wdmd(60, false);
     Watchdog.Test test =

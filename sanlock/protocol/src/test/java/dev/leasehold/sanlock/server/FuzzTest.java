@@ -4,6 +4,7 @@ package dev.leasehold.sanlock.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.linux.socket.StreamConnection;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>{@code -Dleasehold.fuzz.seed=N} repeats a run, {@code -Dleasehold.fuzz.seconds=N} makes it
  * longer.
  */
+@Slow
 class FuzzTest {
   private static final long SEED =
       Long.getLong("leasehold.fuzz.seed", new SplittableRandom().nextLong());

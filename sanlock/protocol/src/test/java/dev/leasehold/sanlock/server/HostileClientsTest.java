@@ -28,6 +28,7 @@ import dev.leasehold.sanlock.wire.WirePart;
 import dev.leasehold.sanlock.wire.WireResource;
 import dev.leasehold.sanlock.wire.WireState;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -237,6 +238,7 @@ class HostileClientsTest {
   }
 
   @Test
+  @Slow
   void whatALivingHostHoldsIsNotFormatted() throws Exception {
     Path space = dir.resolve("space");
     Path lease = dir.resolve("lease");
@@ -329,6 +331,7 @@ class HostileClientsTest {
 
   /** It is written with its own lease behind it, and has places for others. */
   @Test
+  @Slow
   void anIndexWritesOverNoHeldLease() throws Exception {
     Path space = Files.write(dir.resolve("space"), new byte[AREA]);
     Path file = Files.write(dir.resolve("index"), new byte[4 * AREA]);

@@ -30,6 +30,7 @@ import dev.leasehold.sanlock.wire.WireLockspace;
 import dev.leasehold.sanlock.wire.WireMessage;
 import dev.leasehold.sanlock.wire.WirePart;
 import dev.leasehold.sanlock.wire.WireRecord;
+import dev.leasehold.testkit.Slow;
 import java.io.RandomAccessFile;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -250,6 +251,7 @@ class NewCommandsTest {
   }
 
   @Test
+  @Slow
   void leasesOfALockspaceNeverExpireOrDo(@TempDir Path elsewhere) throws Exception {
     Path file = elsewhere.resolve("ls");
     try (RandomAccessFile sparse = new RandomAccessFile(file.toFile(), "rw")) {

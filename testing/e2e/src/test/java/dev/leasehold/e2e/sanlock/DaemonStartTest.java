@@ -9,6 +9,7 @@ import dev.leasehold.linux.Account;
 import dev.leasehold.sanlockcommand.SanlockCommand;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -34,6 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
  * How a daemon begins: in the background, known to systemd, as somebody else than root
  * (docs/spec/wire.md 7.6, docs/spec/algorithms.md 7.4).
  */
+@Slow
 class DaemonStartTest {
   private static final String NOBODY = "nobody";
 

@@ -141,7 +141,11 @@ class DirectActionsTest {
   private static List<String> content(Path file) throws IOException {
     byte[] all = Files.readAllBytes(file);
     List<String> sectors = new ArrayList<>();
+    byte[] empty = new byte[SECTOR];
     for (int at = 0; at < all.length; at += SECTOR) {
+      if (Arrays.equals(all, at, at + SECTOR, empty, 0, SECTOR)) {
+        continue;
+      }
       byte[] sector = Arrays.copyOfRange(all, at, at + SECTOR);
       mask(sector);
       for (int i = 0; i < SECTOR; i += 16) {

@@ -12,6 +12,7 @@ import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.wire.WireDisk;
 import dev.leasehold.sanlock.wire.WireResource;
 import dev.leasehold.testkit.JvmCommand;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** The life of a daemon: start, end, and what a killed one leaves behind. */
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class SanlockDaemonTest {
   @TempDir Path dir;
 

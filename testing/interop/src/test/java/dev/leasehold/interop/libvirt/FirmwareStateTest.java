@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.interop.libvirt.FirmwareGuest.Numbers;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.Test;
  * its state in each run, so that a stale copy is noticed as well as an empty one.
  */
 @NeedsRoot
+@Slow
 class FirmwareStateTest {
   private static final String GUEST = "vault";
 

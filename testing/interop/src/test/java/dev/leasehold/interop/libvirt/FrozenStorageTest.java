@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.interop.Programs;
 import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.Test;
 
 /** The storage of one host's lease directory does not answer any more, and then it does. */
 @NeedsRoot
+@Slow
 class FrozenStorageTest {
   private static final String LEASES = "/var/lib/libvirt/sanlock";
   private static final Duration LONG = Duration.ofMinutes(5);

@@ -8,6 +8,7 @@ import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.interop.Programs;
 import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.HashMap;
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.TestInstance;
 @NeedsRoot
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Order(1)
+@Slow
 class GuestFailoverTest {
   private static final Duration LONG = Duration.ofMinutes(8);
   private static final String VARIABLES = "/var/lib/libvirt/qemu/nvram/ofa_VARS.fd";

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.interop.Programs;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -35,6 +36,7 @@ import tools.jackson.databind.JsonNode;
  */
 @NeedsRoot
 @Order(1) // This class takes long, so it begins first.
+@Slow
 class HighAvailabilityTest {
   private static final String GUEST = "vault";
 

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.interop.Programs;
 import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  * The control for the audit of the {@link Ledger}, on which {@link HighAvailabilityTest} and the
  * release gate rely. Without Leasehold a disk comes to real harm, and the audit must find it.
  */
+@Slow
 class LedgerControlTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
 

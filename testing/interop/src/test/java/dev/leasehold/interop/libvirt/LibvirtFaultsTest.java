@@ -6,6 +6,7 @@ import static dev.leasehold.interop.libvirt.HaCluster.problems;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.Arrays;
@@ -28,6 +29,7 @@ import tools.jackson.databind.JsonNode;
 @Order(1) // This class takes long, so it begins first.
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Slow
 class LibvirtFaultsTest {
   private static final String QEMU_LOGS = "/var/log/libvirt/qemu";
   private static final String QEMU_CONF = "/etc/libvirt/qemu.conf";

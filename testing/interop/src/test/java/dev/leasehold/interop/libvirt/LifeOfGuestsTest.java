@@ -2,6 +2,7 @@
 package dev.leasehold.interop.libvirt;
 
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Order;
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.Test;
  */
 @NeedsRoot
 @Order(1)
+@Slow
 class LifeOfGuestsTest {
   @Test
   void thePluginAndTheCDaemonOnOneHostOursOnTheOther() throws Exception {

@@ -7,6 +7,7 @@ import dev.leasehold.libvirt.client.Virsh;
 import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.Test;
  * libvirt.
  */
 @NeedsRoot
+@Slow
 class OneHostPerGuestTest {
   private static final String CONF =
       "restart_guests = 'all'\nrestart_reserve = 0\nio_timeout = 5\n";

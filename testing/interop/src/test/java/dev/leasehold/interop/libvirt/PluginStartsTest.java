@@ -4,6 +4,7 @@ package dev.leasehold.interop.libvirt;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Files;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -13,6 +14,7 @@ import org.junit.jupiter.api.Test;
  * (docs/spec/libvirt-sanlock.md 5.1).
  */
 @NeedsRoot
+@Slow
 class PluginStartsTest {
   private static final String DISK = "/var/lib/libvirt/images/web.qcow2";
 

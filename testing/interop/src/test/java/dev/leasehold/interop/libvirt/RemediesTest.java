@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.InUse;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.Test;
  * it (docs/internals/remedies.md). The commands are cut out of those messages.
  */
 @NeedsRoot
+@Slow
 class RemediesTest {
   private HaCluster cluster;
   private LibvirtLab lab;

@@ -6,12 +6,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.interop.Programs;
 import dev.leasehold.interop.SanlockDaemon;
 import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A socket that systemd made is served: clients that came before the daemon are answered. */
+@Slow
 class ActivationTest {
   @TempDir Path dir;
 

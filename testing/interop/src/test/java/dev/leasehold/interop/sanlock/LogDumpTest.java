@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.interop.Programs;
 import dev.leasehold.interop.SanlockDaemon;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.Matcher;
@@ -16,6 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
  * The log in memory, as the original's client prints it: the words are each daemon's own, the form
  * is the same (docs/spec/wire.md 4.24).
  */
+@Slow
 class LogDumpTest {
   /** Wall time, monotonic seconds, thread, and the words. */
   private static final Pattern LINE =

@@ -10,6 +10,7 @@ import dev.leasehold.interop.SanlockRelease;
 import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.wire.WireState;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -24,6 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** The same clients ask the C daemon and ours, and are told the same. */
+@Slow
 class SameAnswersTest {
   @TempDir Path dir;
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.interop.Programs;
 import dev.leasehold.interop.SanlockDaemon;
+import dev.leasehold.testkit.Slow;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
  * The library puts max_hosts where the daemon looks for num_hosts (docs/spec/wire.md 4.16, 9): kept
  * as it is, because deployed clients live with it.
  */
+@Slow
 class WriteResourceTest {
   @TempDir Path dir;
 
