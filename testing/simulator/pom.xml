@@ -12,10 +12,13 @@
   <description>Whole clusters on one thread.</description>
 
   <properties>
-    <!-- These tests compute for minutes, so the optimizing compiler pays for its work. -->
-    <test.compiler/>
+    <!--
+      These tests compute for minutes, so the optimizing compiler pays for its work. But they have no hot spot,
+      and with its usual inlining it would need as much processor time as they do. The agent is the mutants' HotSwap.
+    -->
+    <test.compiler>-XX:MaxInlineLevel=4 -XX:FreqInlineSize=70 -XX:InlineSmallCode=600 -XX:-DoEscapeAnalysis -XX:LoopOptsCount=5 -XX:+UseTransparentHugePages -XX:+EnableDynamicAgentLoading</test.compiler>
     <!-- One task at a time has the baton: a second carrier thread only makes handing it over slower. -->
-    <test.jvmArgs>-Djdk.virtualThreadScheduler.parallelism=1 -Djdk.virtualThreadScheduler.maxPoolSize=1</test.jvmArgs>
+    <test.carriers>-Djdk.virtualThreadScheduler.parallelism=1 -Djdk.virtualThreadScheduler.maxPoolSize=1</test.carriers>
   </properties>
 
   <dependencies>

@@ -3,17 +3,35 @@ package dev.leasehold.simulator.mutant;
 
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import java.io.UncheckedIOException;
+import java.util.Map;
+import java.util.Optional;
+import java.util.ServiceLoader;
+import java.util.function.UnaryOperator;
 
 /** Loads this project anew, with some of its classes replaced; everything else from its parent. */
 final class MutantLoader extends ClassLoader {
 
-  private final Path patched;
+  private final Map<String, byte[]> patched;
 
-  MutantLoader(Path patched, ClassLoader parent) {
-    super(parent);
+  /**
+   * @param patched class files, by binary name
+   */
+  MutantLoader(Map<String, byte[]> patched) {
+    super(MutantLoader.class.getClassLoader());
     this.patched = patched;
+  }
+
+  /** Returns this loader's copy of a service through which a test enters the simulator. */
+  UnaryOperator<String> entry(Class<? extends UnaryOperator<String>> entry) {
+    for (UnaryOperator<?> found : ServiceLoader.load(UnaryOperator.class, this)) {
+      if (found.getClass().getName().equals(entry.getName())) {
+        @SuppressWarnings("unchecked")
+        UnaryOperator<String> run = (UnaryOperator<String>) found;
+        return run;
+      }
+    }
+    throw new IllegalStateException(entry + " is not among the services");
   }
 
   @Override
@@ -24,25 +42,23 @@ final class MutantLoader extends ClassLoader {
     synchronized (getClassLoadingLock(name)) {
       Class<?> loaded = findLoadedClass(name);
       if (loaded == null) {
-        byte[] bytes = bytes(name.replace('.', '/') + ".class");
+        byte[] bytes =
+            Optional.ofNullable(patched.get(name))
+                .or(() -> original(name))
+                .orElseThrow(() -> new ClassNotFoundException(name));
         loaded = defineClass(name, bytes, 0, bytes.length);
       }
       return loaded;
     }
   }
 
-  private byte[] bytes(String file) throws ClassNotFoundException {
-    Path replaced = patched.resolve(file);
-    try (InputStream in =
-        Files.exists(replaced)
-            ? Files.newInputStream(replaced)
-            : getParent().getResourceAsStream(file)) {
-      if (in == null) {
-        throw new ClassNotFoundException(file);
-      }
-      return in.readAllBytes();
+  /** Returns the class file that the build has made; empty if there is no such class. */
+  static Optional<byte[]> original(String name) {
+    String file = "/" + name.replace('.', '/') + ".class";
+    try (InputStream in = MutantLoader.class.getResourceAsStream(file)) {
+      return in == null ? Optional.empty() : Optional.of(in.readAllBytes());
     } catch (IOException e) {
-      throw new ClassNotFoundException(file, e);
+      throw new UncheckedIOException(e);
     }
   }
 }

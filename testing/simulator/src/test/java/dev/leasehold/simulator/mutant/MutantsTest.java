@@ -2,24 +2,38 @@
 package dev.leasehold.simulator.mutant;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.fail;
 
 import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Shows that the simulator catches bugs: every deliberate one, within a stated number of seeds.
- * They are counted from a seed near one that is known to show it; {@code
- * -Dleasehold.simulate.mutants.from=1} searches from there on instead. {@code
- * -Dleasehold.simulate.mutants=TEXT} runs those whose name contains the text.
+ * Shows that the simulator catches bugs: every deliberate one, within a stated number of seeds, and
+ * in a run that lacks that violation without the mutant. The seeds are counted from a seed near one
+ * that is known to show it; {@code -Dleasehold.simulate.mutants.from=1} searches from there on
+ * instead. {@code -Dleasehold.simulate.mutants=TEXT} runs those whose name contains the text.
  */
 @Slow
+@Isolated
+// A class that is initialized under a mutant might keep a wrong constant, so no test comes later.
+@Order(Integer.MAX_VALUE)
 class MutantsTest {
+
+  @AutoClose private static final Patcher PATCHER = new Patcher();
+
+  /** What each run finds without a mutant. Several mutants show in the same run. */
+  private static final Map<String, String> UNMUTATED = new HashMap<>();
 
   @TempDir Path work;
 
@@ -31,20 +45,27 @@ class MutantsTest {
   @ParameterizedTest
   @MethodSource("all")
   void isFound(Mutant mutant) throws IOException {
-    Path root = Path.of(System.getProperty("leasehold.root"));
-    UnaryOperator<String> run = new Patcher(root, work).load(mutant, MutantEntry.class);
+    long seed = Mutation.during(PATCHER.compile(mutant, work), run -> seedThatShows(mutant, run));
+
+    String without = UNMUTATED.computeIfAbsent(mutant.search().order(seed), new MutantEntry());
+    assertThat(isExpected(mutant, without))
+        .as("seed %d has this violation even without the mutant: %s", seed, without)
+        .isFalse();
+  }
+
+  private static long seedThatShows(Mutant mutant, UnaryOperator<String> run) {
     Mutant.Search search = mutant.search();
     long first = Long.getLong("leasehold.simulate.mutants.from", search.from());
-    long seed = first;
-    String found = run.apply(search.order(seed));
-    while (!isExpected(mutant, found) && seed + 1 < first + search.seeds()) {
-      seed++;
-      found = run.apply(search.order(seed));
+    for (long seed = first; seed < first + search.seeds(); seed++) {
+      String found = run.apply(search.order(seed));
+      if (isExpected(mutant, found)) {
+        System.out.printf(
+            "mutant \"%s\": seed %d, from %d: %s%n", mutant, seed, first, brief(found));
+        return seed;
+      }
     }
-    System.out.printf("mutant \"%s\": seed %d: %s%n", mutant, seed, brief(found));
-    assertThat(isExpected(mutant, found))
-        .as("mutant \"%s\" is found within %d seeds from %d", mutant, search.seeds(), first)
-        .isTrue();
+    return fail(
+        "mutant \"%s\" is not found within %d seeds from %d", mutant, search.seeds(), first);
   }
 
   private static boolean isExpected(Mutant mutant, String found) {

@@ -9,35 +9,29 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.ServiceLoader;
-import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import javax.tools.JavaCompiler;
+import javax.tools.StandardJavaFileManager;
+import javax.tools.StandardLocation;
 import javax.tools.ToolProvider;
 
-/** Compiles a mutant from patched copies of the sources, and loads the simulator around it. */
-final class Patcher {
+/** Compiles mutants from patched copies of the sources. */
+final class Patcher implements AutoCloseable {
 
-  private final Path root;
-  private final Path work;
+  private final Path root = Path.of(System.getProperty("leasehold.root"));
+  private final JavaCompiler compiler = ToolProvider.getSystemJavaCompiler();
 
-  /**
-   * @param root of the project
-   * @param work a private directory
-   */
-  Patcher(Path root, Path work) {
-    this.root = root;
-    this.work = work;
-  }
+  /** All mutants share it, so that the jars of the class path are indexed only once. */
+  private final StandardJavaFileManager manager = compiler.getStandardFileManager(null, null, null);
 
   /**
-   * A mutant, ready to run.
+   * Returns the class files of the sources that a mutant changes, by binary name.
    *
-   * @param entry the way in, a service; its class of that name in the mutant's loader is taken
+   * @param work an empty directory
    */
-  UnaryOperator<String> load(Mutant mutant, Class<? extends UnaryOperator<String>> entry)
-      throws IOException {
+  Map<String, byte[]> compile(Mutant mutant, Path work) throws IOException {
     Map<Path, String> sources = new LinkedHashMap<>();
     for (Mutant.Patch patch : mutant.patches()) {
       Path file =
@@ -47,17 +41,19 @@ final class Patcher {
       String source = sources.containsKey(file) ? sources.get(file) : Files.readString(file);
       sources.put(file, apply(mutant, patch, source));
     }
-    Path classes = Files.createTempDirectory(work, "classes");
-    compile(mutant, sources, classes);
-    MutantLoader loader = new MutantLoader(classes, Patcher.class.getClassLoader());
-    for (UnaryOperator<?> found : ServiceLoader.load(UnaryOperator.class, loader)) {
-      if (found.getClass().getName().equals(entry.getName())) {
-        @SuppressWarnings("unchecked")
-        UnaryOperator<String> run = (UnaryOperator<String>) found;
-        return run;
-      }
+    List<Path> copies = new ArrayList<>();
+    for (Map.Entry<Path, String> source : sources.entrySet()) {
+      copies.add(Files.writeString(work.resolve(source.getKey().getFileName()), source.getValue()));
     }
-    throw new IllegalStateException(entry + " is not among the services");
+    manager.setLocationFromPaths(StandardLocation.CLASS_OUTPUT, List.of(work));
+    StringWriter says = new StringWriter();
+    List<String> options = List.of("-proc:none", "-nowarn");
+    if (!compiler
+        .getTask(says, manager, null, options, null, manager.getJavaFileObjectsFromPaths(copies))
+        .call()) {
+      throw new AssertionError("mutant \"" + mutant + "\" does not compile: " + says);
+    }
+    return classesIn(work);
   }
 
   private static String directoryOf(String module) {
@@ -87,33 +83,19 @@ final class Patcher {
     return mutated;
   }
 
-  private void compile(Mutant mutant, Map<Path, String> sources, Path classes) throws IOException {
-    JavaCompiler compiler = ToolProvider.getSystemJavaCompiler();
-    Path copies = Files.createTempDirectory(work, "sources");
-    List<Path> files = new ArrayList<>();
-    for (Map.Entry<Path, String> source : sources.entrySet()) {
-      Path copy = copies.resolve(source.getKey().getFileName());
-      Files.writeString(copy, source.getValue());
-      files.add(copy);
-    }
-    StringWriter says = new StringWriter();
-    List<String> options =
-        List.of(
-            "-proc:none",
-            "-nowarn",
-            "-cp",
-            System.getProperty("java.class.path"),
-            "-d",
-            classes.toString());
-    try (var manager = compiler.getStandardFileManager(null, null, null)) {
-      boolean compiled =
-          compiler
-              .getTask(
-                  says, manager, null, options, null, manager.getJavaFileObjectsFromPaths(files))
-              .call();
-      if (!compiled) {
-        throw new AssertionError("mutant \"" + mutant + "\" does not compile: " + says);
+  private static Map<String, byte[]> classesIn(Path directory) throws IOException {
+    Map<String, byte[]> classes = new LinkedHashMap<>();
+    try (Stream<Path> files = Files.walk(directory)) {
+      for (Path file : files.filter(it -> it.toString().endsWith(".class")).toList()) {
+        String name = directory.relativize(file).toString().replaceFirst("\\.class$", "");
+        classes.put(name.replace('/', '.'), Files.readAllBytes(file));
       }
     }
+    return classes;
+  }
+
+  @Override
+  public void close() throws IOException {
+    manager.close();
   }
 }

@@ -24,8 +24,9 @@ class ShrinkTest {
   void isMadeSmallAndTold(String name, long from) throws IOException {
     Mutant mutant =
         Mutants.all().stream().filter(each -> each.name().equals(name)).findFirst().orElseThrow();
-    Path root = Path.of(System.getProperty("leasehold.root"));
-    String told = new Patcher(root, work).load(mutant, ShrinkEntry.class).apply(from + ",2");
-    assertThat(told).contains(mutant.expected());
+    try (Patcher patcher = new Patcher()) {
+      MutantLoader loader = new MutantLoader(patcher.compile(mutant, work));
+      assertThat(loader.entry(ShrinkEntry.class).apply(from + ",2")).contains(mutant.expected());
+    }
   }
 }
