@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.fail;
 
 import dev.leasehold.simulator.cluster.Fault;
-import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,10 +22,9 @@ import org.junit.jupiter.api.Test;
  * -Dleasehold.simulate.seconds=N} plays seeds that nobody has seen for so long instead, {@code
  * -Dleasehold.simulate.seed=N} says where to begin.
  */
-@Slow
 class FreshSeedsTest {
 
-  private static final int SEEDS = 40;
+  private static final int SEEDS = SeedCount.of("clusters", 2, 40);
   private static final int PRINTED_LINES = 60;
   private static final Path MODULES = Path.of("../..");
   private static final Path TARGET = Path.of("target");

@@ -8,11 +8,11 @@ import java.lang.annotation.Target;
 import org.junit.jupiter.api.condition.EnabledIf;
 
 /**
- * Marks a class of tests that needs nothing but a JDK, and would take the README's test command
- * beyond its twelve minutes. The class runs with {@code -Dslow}, which {@code .ci/run} always
+ * Marks a test or a class of tests that needs nothing but a JDK, and would take the README's test
+ * command beyond its twelve minutes. It runs with {@code -Dslow}, which {@code .ci/run} always
  * gives, and when {@code -Dtest} names it.
  */
-@Target(ElementType.TYPE)
+@Target({ElementType.TYPE, ElementType.METHOD})
 @Retention(RetentionPolicy.RUNTIME)
 @EnabledIf(
     value = "dev.leasehold.testkit.Needs#areSlowTestsWanted",

@@ -3,6 +3,7 @@ package dev.leasehold.simulator.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Slow;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -14,6 +15,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * guests a and b, and a is planned for kvm2. The command is dead from the moment at which it has
  * written its request, or its cancellation.
  */
+@Slow
 class DrainFaultsTest {
   /** The step before the daemon has taken the request. */
   private static final String WRITTEN = "written";

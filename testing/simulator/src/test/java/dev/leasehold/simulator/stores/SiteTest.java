@@ -3,6 +3,7 @@ package dev.leasehold.simulator.stores;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.simulator.SeedCount;
 import dev.leasehold.simulator.kernel.Trace;
 import dev.leasehold.testkit.Slow;
 import java.util.Map;
@@ -14,11 +15,10 @@ import org.junit.jupiter.api.Test;
  * -Dleasehold.simulate.sites.from=SEED} the first seed. The timeline of a seed that fails is
  * printed.
  */
-@Slow
 class SiteTest {
   private static final long FIRST = Long.getLong("leasehold.simulate.sites.from", 1);
   private static final int DEFAULT_SEEDS = 16;
-  private static final int SEEDS = Integer.getInteger("leasehold.simulate.sites", DEFAULT_SEEDS);
+  private static final int SEEDS = SeedCount.of("sites", 1, DEFAULT_SEEDS);
 
   @Test
   void noDiskIsEverGrantedTwiceAndEveryGuestStartsInTheEnd() {
@@ -45,6 +45,7 @@ class SiteTest {
     }
   }
 
+  @Slow
   @Test
   void aSeedAlwaysPlaysTheSame() {
     assertThat(Site.play(FIRST, true)).isEqualTo(Site.play(FIRST, true));
@@ -54,6 +55,7 @@ class SiteTest {
     System.out.printf("%9.3f s  %2d  %s%n", line.nanos() / 1e9, line.lane(), line.text());
   }
 
+  @Slow
   @Test
   void noFaultIsTakenForASplit() {
     for (long seed = 1; seed <= Long.getLong("leasehold.simulate.networks", 1); seed++) {

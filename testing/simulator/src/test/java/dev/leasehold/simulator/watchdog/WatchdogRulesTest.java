@@ -3,6 +3,7 @@ package dev.leasehold.simulator.watchdog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.simulator.SeedCount;
 import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -21,12 +22,10 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Checks the rules of {@link Host}. {@code -Dleasehold.simulate.watchdogs=N} sets the number of
  * seeds, and {@code -Dleasehold.simulate.watchdogs.from=SEED} the first one.
  */
-@Slow
 class WatchdogRulesTest {
   private static final long FIRST = Long.getLong("leasehold.simulate.watchdogs.from", 1);
   private static final int DEFAULT_SEEDS = 300;
-  private static final int SEEDS =
-      Integer.getInteger("leasehold.simulate.watchdogs", DEFAULT_SEEDS);
+  private static final int SEEDS = SeedCount.of("watchdogs", 10, DEFAULT_SEEDS);
 
   static List<Path> scenarios() throws IOException {
     try (Stream<Path> files = Files.list(WatchdogScript.DIRECTORY)) {
@@ -50,6 +49,7 @@ class WatchdogRulesTest {
    * The script has a start, two joins, grants, a new timeout, a restart, a departure, and a loss
    * that must end in a reset.
    */
+  @Slow
   @ParameterizedTest
   @CsvSource({"device, daemon", "device no-sysfs, both", "device; start wdmd, both"})
   void theDaemonIsKilledAtEveryStep(String watchdog, String victim) {
