@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class SimBlock implements Block {
 
-  private static final int LARGE = 1 << 20;
+  /** In bytes. A ballot reads a little less than a MiB, and must count as large too. */
+  private static final int LARGE = 64 << 10;
 
   private final FreeBlocks pool;
   private final String file;
