@@ -8,6 +8,7 @@ import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.storage.TemporaryName;
 import dev.leasehold.testkit.JsonReader;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** The command around the cleaner: options, answers, exit codes. No daemon runs. */
 @Execution(ExecutionMode.CONCURRENT) // Each test has its own files, and mostly waits.
+@Slow
 class CleanupCommandTest {
   private static final int LEASE_SIZE = 1 << 20;
 

@@ -9,6 +9,7 @@ import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.storage.TemporaryName;
+import dev.leasehold.testkit.Slow;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * where the original said PASS and removed nothing.
  */
 @Execution(ExecutionMode.CONCURRENT) // Each test has its own files, and mostly waits.
+@Slow
 class VirtSanlockCleanupTest {
   private static final String FREE_1 = "/srv/free1.raw";
   private static final String FREE_2 = "/srv/free2.raw";

@@ -4,6 +4,7 @@ package dev.leasehold.cluster.config;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.Slow;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The Augeas lenses, under the real augparse and augtool. */
+@Slow
 class LensTest {
   private static final Path LENSES =
       Path.of(System.getProperty("leasehold.root"), "cluster/src/main/augeas");

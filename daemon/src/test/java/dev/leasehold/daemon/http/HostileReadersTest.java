@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.testkit.Slow;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -104,6 +105,7 @@ class HostileReadersTest {
   }
 
   @Test
+  @Slow
   void stalledRequestsAreLimitedInThreadsAndTime() throws Exception {
     Set<Thread> before = Thread.getAllStackTraces().keySet();
     for (int i = 0; i < 4 * HttpListener.MAX_THREADS; i++) {

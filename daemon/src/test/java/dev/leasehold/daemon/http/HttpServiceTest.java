@@ -23,6 +23,7 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.testkit.JsonReader;
 import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.Slow;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
@@ -226,6 +227,7 @@ class HttpServiceTest {
 
   /** When the shipped rules fire, and when not yet. */
   @Test
+  @Slow
   void alertsFireWhenTheyShould() throws Exception {
     String text = Files.readString(SHIPPED.resolve("leasehold-alerts.yml"));
     Path cases = played("leasehold-alerts", text);
@@ -237,6 +239,7 @@ class HttpServiceTest {
 
   /** Every query of the dashboard is one, and the numbers at its top are right. */
   @Test
+  @Slow
   void theDashboardCounts() throws Exception {
     Map<?, ?> dashboard =
         (Map<?, ?>) JsonReader.read(Files.readString(SHIPPED.resolve("leasehold-dashboard.json")));

@@ -7,6 +7,7 @@ import com.sun.net.httpserver.HttpExchange;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.testkit.Browser;
 import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.Slow;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -26,6 +27,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The status page of a large cluster in trouble, with a made-up document and a fake Cockpit. */
+@Slow
 class StatusPageLayoutTest {
   private static final List<String> HOSTS = List.of("kvm1", "ginkgo", "rack-12-kvm-03.example.org");
   private static final String NOTE =

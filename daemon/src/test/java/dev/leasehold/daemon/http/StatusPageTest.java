@@ -7,6 +7,7 @@ import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.testkit.Browser;
 import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.Slow;
 import java.io.InputStream;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** The status page of one host of three in a browser: what it makes of it, and how it looks. */
 @Execution(ExecutionMode.CONCURRENT) // mostly waits
+@Slow
 class StatusPageTest {
   private static final String TEXT = "document.body.innerText";
   private static final String FIRST = text("summary");

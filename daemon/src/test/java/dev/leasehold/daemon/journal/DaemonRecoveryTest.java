@@ -36,6 +36,7 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -198,6 +199,7 @@ class DaemonRecoveryTest {
   }
 
   @Test
+  @Slow
   void nothingIsJoinedWhileAHolderOfALostLeaseRuns() throws Exception {
     Process stubborn = stubborn();
     Next next = new Next(journal(boot(), now() - 8, id(stubborn), Optional.empty()), 20);

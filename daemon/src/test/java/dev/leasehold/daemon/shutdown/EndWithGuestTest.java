@@ -42,6 +42,7 @@ import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.ServiceManager;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
@@ -67,6 +68,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * Tells a daemon with one guest to end. The engine is real; the guard and systemd's jobs are fakes.
  */
 @Execution(ExecutionMode.CONCURRENT) // Each test has its own files, and mostly waits.
+@Slow
 class EndWithGuestTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
   private static final String SPACE = "LS";

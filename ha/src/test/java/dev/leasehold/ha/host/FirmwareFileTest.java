@@ -15,6 +15,7 @@ import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.linux.Account;
 import dev.leasehold.testkit.JvmCommand;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -175,6 +176,7 @@ class FirmwareFileTest {
 
   /** The program has a heap of 64 MiB, so it cannot hold the variables in its memory. */
   @Test
+  @Slow
   void theVariablesOfAnArmGuestReachAnotherHost() throws Exception {
     byte[] store = new byte[768 << 10];
     new Random(1).nextBytes(store);

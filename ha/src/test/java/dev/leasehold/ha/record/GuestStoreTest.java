@@ -21,6 +21,7 @@ import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.io.LinuxStorage;
 import dev.leasehold.testkit.Fuzzer;
+import dev.leasehold.testkit.Slow;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -343,6 +344,7 @@ class GuestStoreTest {
   }
 
   @Test
+  @Slow
   void whatIsCutOffOrDamagedAnywhereIsMissingOrRight() throws IOException {
     store.keep(WEB, archive);
     assertThat(store.records()).containsExactly(WEB);

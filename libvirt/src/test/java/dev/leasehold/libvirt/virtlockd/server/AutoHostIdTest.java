@@ -8,6 +8,7 @@ import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  */
 @Execution(ExecutionMode.CONCURRENT)
 @Order(1) // joins five times, one after the other
+@Slow
 class AutoHostIdTest {
   private static final TestHost.Setting AUTO = new TestHost.Setting(0, true, false);
 

@@ -47,6 +47,7 @@ import dev.leasehold.libvirt.virtlockd.rpc.RpcError;
 import dev.leasehold.linux.ImageProbe;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.testkit.InUse;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -779,6 +780,7 @@ class LeasesOfProcessesTest {
   }
 
   @Test
+  @Slow
   void theLeasesOfARevertStayWhileLibvirtOrItsQemuImgWorks() throws Exception {
     Qemu old = Qemu.on(one, "halted").boot("/srv/halted");
     UUID guest = old.guest().uuid();
@@ -978,6 +980,7 @@ class LeasesOfProcessesTest {
   }
 
   @Test
+  @Slow
   void aDestinationThatGetsNoAnswerAsksAgain() throws Exception {
     String disk = "/srv/patient";
     Qemu source = Qemu.on(one, "patient").boot(disk);
@@ -989,6 +992,7 @@ class LeasesOfProcessesTest {
   }
 
   @Test
+  @Slow
   void aDestinationThatGotNoAnswerDoesNotRunIfItsSourceHasEndedMeanwhile() throws Exception {
     String disk = "/srv/outlived";
     Qemu source = Qemu.on(one, "outlived").boot(disk);
@@ -1057,6 +1061,7 @@ class LeasesOfProcessesTest {
   }
 
   @Test
+  @Slow
   void aSuspendedGuestIsHandedOverWithoutAnyCall() throws Exception {
     assertThat(arriveSuspended("asleep", "/srv/asleep").acquire("/srv/asleep")).isEqualTo(GRANTED);
   }
@@ -1076,6 +1081,7 @@ class LeasesOfProcessesTest {
 
   /** The host in the middle has never had the guest's UEFI variables in its file. */
   @Test
+  @Slow
   void aProcessThatArrivesAndLeavesSuspendedIsNotTheLastWriter() throws Exception {
     String disk = "/srv/passes";
     Qemu middle = arriveSuspended("passes", disk);

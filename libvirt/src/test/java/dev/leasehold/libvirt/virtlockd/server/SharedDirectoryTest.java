@@ -18,6 +18,7 @@ import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.libvirt.leases.Wanted;
 import dev.leasehold.libvirt.virtlockd.rpc.RpcError;
 import dev.leasehold.testkit.InUse;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,6 +38,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** Two hosts, and a lease directory that is not mounted, or loses its files, under a guest. */
 @Execution(ExecutionMode.CONCURRENT) // mostly waits
 @Order(1) // it takes long
+@Slow
 class SharedDirectoryTest {
   private static final String DISK = "/srv/web.qcow2";
 
