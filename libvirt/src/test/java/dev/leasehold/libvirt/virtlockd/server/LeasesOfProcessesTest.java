@@ -805,7 +805,8 @@ class LeasesOfProcessesTest {
   /** Starts a process that looks like the qemu-img of a revert, and runs until it is killed. */
   private static Process qemuImgOn(String image) throws IOException {
     Path program = Files.createTempDirectory(directory, "bin").resolve("qemu-img");
-    Files.copy(Path.of("/bin/sh"), program, StandardCopyOption.COPY_ATTRIBUTES);
+    // A copy cannot be executed while the child of another test has inherited it open for writing.
+    Files.createSymbolicLink(program, Path.of("/bin/sh"));
     return new ProcessBuilder(program.toString(), "-c", "read line", "snapshot", image).start();
   }
 
