@@ -76,6 +76,7 @@
                       <excludes>
                         <exclude>META-INF/MANIFEST.MF</exclude>
                         <exclude>**/*.html</exclude>
+                        <exclude>**/*.options</exclude>
                         <exclude>**/*.sh</exclude>
                       </excludes>
                     </filter>

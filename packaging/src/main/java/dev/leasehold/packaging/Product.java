@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.packaging;
 
+import dev.leasehold.linux.process.JvmOptions;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -53,7 +54,10 @@ record Product(Path sources, Path target, Stage stage, Release release) {
     }
   }
 
-  /** Installs the jar and its SBOM, and writes the jar's checksum into the launcher scripts. */
+  /**
+   * Installs the jar and its SBOM, and writes the jar's checksum and the JVM's options into the
+   * launcher scripts.
+   */
   private void jar() throws IOException {
     Path jar = stage.at(HOME + "/leasehold.jar");
     Path repository = target.resolve("jars");
@@ -71,8 +75,12 @@ record Product(Path sources, Path target, Stage stage, Release release) {
     CRC32 sum = new CRC32();
     sum.update(Files.readAllBytes(jar));
     for (String name : List.of("/usr/bin/leasehold", HOME + "/make-cache")) {
-      String script = Files.readString(stage.at(name));
-      stage.text(name, script.replace("@BUILD@", Long.toHexString(sum.getValue())));
+      stage.text(
+          name,
+          Files.readString(stage.at(name))
+              .replace("@BUILD@", Long.toHexString(sum.getValue()))
+              .replace("@COMMAND_OPTIONS@", String.join("\n      ", JvmOptions.COMMAND.list()))
+              .replace("@DAEMON_OPTIONS@", String.join("\n      ", JvmOptions.DAEMON.list())));
     }
   }
 

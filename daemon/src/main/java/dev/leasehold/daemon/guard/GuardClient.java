@@ -6,6 +6,7 @@ import dev.leasehold.linux.Account;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.process.ChildProgram;
 import dev.leasehold.linux.process.HelperJvm;
+import dev.leasehold.linux.process.JvmOptions;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.WatchdogUsers;
@@ -40,15 +41,8 @@ public final class GuardClient implements GuardLink, AutoCloseable {
 
   private static final long POLL_MILLIS = 100;
 
-  /** With a smaller initial heap, the JVM cannot load its start-up cache, and refuses to start. */
-  private static final List<String> JVM_OPTIONS =
-      List.of(
-          "-Xms24m",
-          "-Xmn2m",
-          "-Xmx64m",
-          "-XX:+ExitOnOutOfMemoryError",
-          "-XX:+UnlockDiagnosticVMOptions",
-          "-XX:ArchiveRelocationMode=0");
+  /** Read at the daemon's start, although a new guard may be needed only after an upgrade. */
+  private static final JvmOptions JVM_OPTIONS = JvmOptions.GUARD;
 
   private final Path directory;
   private final List<String> options;
@@ -216,8 +210,7 @@ public final class GuardClient implements GuardLink, AutoCloseable {
   }
 
   private static List<String> commandLine() throws IOException {
-    List<String> line = HelperJvm.quickCommandLine();
-    line.addAll(JVM_OPTIONS);
+    List<String> line = HelperJvm.quickCommandLine(JVM_OPTIONS);
     line.add(GuardMain.class.getName());
     return line;
   }

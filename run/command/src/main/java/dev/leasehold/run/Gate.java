@@ -11,6 +11,7 @@ import dev.leasehold.linux.Scripts;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.process.ChildProgram;
 import dev.leasehold.linux.process.HelperJvm;
+import dev.leasehold.linux.process.JvmOptions;
 import dev.leasehold.linux.process.Subreaper;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.run.local.MarkedProcesses;
@@ -60,7 +61,11 @@ final class Gate implements AutoCloseable {
     try {
       this.keeper =
           Subreaper.start(
-              HelperJvm.quickCommandLine(), keeperLine, line, environment(mark), descriptors);
+              HelperJvm.quickCommandLine(JvmOptions.COMMAND),
+              keeperLine,
+              line,
+              environment(mark),
+              descriptors);
     } catch (IOException e) {
       throw new Failure(
           ExitCode.CANNOT_EXECUTE, "the command could not be started: " + Reason.of(e), e);

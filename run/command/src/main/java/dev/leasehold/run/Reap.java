@@ -15,6 +15,7 @@ import dev.leasehold.lease.Timing;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.process.ChildProgram;
 import dev.leasehold.linux.process.HelperJvm;
+import dev.leasehold.linux.process.JvmOptions;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.Wdmd;
@@ -64,7 +65,7 @@ public final class Reap {
 
   /** The command line with which the guard starts this program after the run's process has died. */
   static List<String> commandLine(RunOptions options, Peer peer) {
-    List<String> line = new ArrayList<>(HelperJvm.commandLine());
+    List<String> line = new ArrayList<>(HelperJvm.commandLine(JvmOptions.COMMAND));
     line.add(Reap.class.getName());
     line.add(options.directory().path());
     line.add(peer.name().toLowerCase(Locale.ROOT));

@@ -18,7 +18,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.List;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
@@ -44,8 +43,7 @@ class ForgedHostsRuns {
               "watchdog = \"none\"",
               "io_timeout = 10",
               "metrics_listen = \"unix:" + page + "\"");
-      List<String> withHeap = List.of("env", "_JAVA_OPTIONS=" + heapOfThePackages());
-      Cli daemon = host.daemonOf(withHeap);
+      Cli daemon = host.daemon();
       Process guest = host.process("sleep", "3000");
       Path disk = box.disk("a.img");
       assertThat(host.start("web1", guest, disk)).isEmpty();
@@ -60,7 +58,7 @@ class ForgedHostsRuns {
       forgeDeltaLeases(box, false);
       daemon.signal("KILL");
       daemon.code();
-      daemon = host.daemonOf(withHeap);
+      daemon = host.daemon();
       awaitHosts(daemon, outlets, "silent|dead");
 
       assertThat(guest.isAlive()).isTrue();
@@ -70,20 +68,7 @@ class ForgedHostsRuns {
 
   private static void assertUnharmed(Cli daemon) throws IOException {
     assertThat(daemon.isAlive()).as(daemon.out()).isTrue();
-    // The JVM prints its options, and one of them ends with "OutOfMemoryError".
     assertThat(daemon.err()).doesNotContain("java.lang.OutOfMemoryError", "event=lease_lost");
-  }
-
-  private static String heapOfThePackages() throws IOException {
-    Path launcher =
-        Path.of(System.getProperty("leasehold.root"), "packaging/src/main/files/bin/leasehold");
-    return Pattern.compile("-Xms\\S+ -Xmn\\S+ -Xmx\\S+")
-            .matcher(Files.readString(launcher))
-            .results()
-            .findFirst()
-            .orElseThrow()
-            .group()
-        + " -XX:+ExitOnOutOfMemoryError";
   }
 
   /**

@@ -2,10 +2,14 @@
 package dev.leasehold.testkit;
 
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -17,19 +21,6 @@ public final class JvmCommand {
 
   static final String MAIN = "dev.leasehold.cli.Main";
 
-  /** The JVM options with which {@code ./leasehold} starts a command. */
-  private static final List<String> FLAGS =
-      List.of(
-          "-XX:+UseSerialGC",
-          "-XX:TieredStopAtLevel=1",
-          "-XX:-UsePerfData",
-          "-Xmx64m",
-          "-XX:+UnlockDiagnosticVMOptions",
-          "-XX:ArchiveRelocationMode=0",
-          "-XX:-AOTReplayTraining",
-          "-Djdk.reflect.useNativeAccessorOnly=true",
-          "--enable-native-access=ALL-UNNAMED");
-
   private JvmCommand() {}
 
   /** Returns the command line for {@code leasehold}, whose classes must be on this class path. */
@@ -39,24 +30,38 @@ public final class JvmCommand {
 
   /** Returns the command line for any main class on this class path. */
   public static List<String> command(String mainClass, List<String> arguments) {
-    List<String> command = java();
-    // The launchers delay compilation for commands, but not for daemons. The single argument
-    // "sanlock" counts as a daemon, because the caller may append "daemon" to that command line.
-    if (!arguments.contains("daemon") && !arguments.equals(List.of("sanlock"))) {
-      command.add("-XX:CompileThresholdScaling=10");
-    }
+    // The single argument "sanlock" counts as a daemon, because the caller may append "daemon".
+    boolean daemon = arguments.contains("daemon") || arguments.equals(List.of("sanlock"));
+    List<String> command = java(daemon ? "daemon" : "command");
     command.addAll(StartUpCache.OPTIONS);
     command.add(mainClass);
     command.addAll(arguments);
     return command;
   }
 
-  /** Returns the path of java and its options, as a list that the caller may extend. */
+  /** Returns the path of java and a command's options, as a list that the caller may extend. */
   static List<String> java() {
+    return java("command");
+  }
+
+  private static List<String> java(String kind) {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(FLAGS);
+    command.addAll(options("common"));
+    command.addAll(options(kind));
     return command;
+  }
+
+  /** Reads one of the product's argument files. The testkit is built before {@code JvmOptions}. */
+  private static List<String> options(String kind) {
+    String name = "/dev/leasehold/linux/process/" + kind + ".options";
+    try (InputStream file =
+        Objects.requireNonNull(JvmCommand.class.getResourceAsStream(name), name)) {
+      String text = new String(file.readAllBytes(), StandardCharsets.UTF_8);
+      return List.of(text.replaceAll("#.*", "").strip().split("\\s+", -1));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   /**

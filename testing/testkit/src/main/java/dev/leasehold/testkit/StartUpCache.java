@@ -113,8 +113,6 @@ final class StartUpCache {
     Path disk = Files.createFile(cache.resolveSibling("disk"));
     Path state = Files.createTempDirectory("lhw"); // short, because it contains a socket
     List<String> line = JvmCommand.java();
-    // With adapters in the cache, the JVM may print a warning (docs/spec/jvm-notes.md).
-    line.add("-XX:-AOTAdapterCaching");
     line.addAll(List.of("-XX:AOTCacheOutput=" + cache, "-cp", classPath));
     line.addAll(List.of(JvmCommand.MAIN, "warm-up", disk.toString()));
     ProcessBuilder builder =

@@ -14,11 +14,10 @@ public final class HelperJvm {
   private HelperJvm() {}
 
   /** The command line, up to the name of the main class. */
-  public static List<String> commandLine() {
+  public static List<String> commandLine(JvmOptions options) {
     List<String> line = new ArrayList<>();
     line.add(System.getProperty("java.home") + "/bin/java");
-    line.addAll(List.of("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"));
-    line.addAll(List.of("-Xmx64m", "--enable-native-access=ALL-UNNAMED"));
+    line.addAll(options.list());
     line.addAll(List.of("-cp", System.getProperty("java.class.path")));
     return line;
   }
@@ -27,8 +26,8 @@ public final class HelperJvm {
    * Like {@link #commandLine}, for a JVM that must start quickly. It uses the start-up cache of
    * this JVM, and writes no warnings to its output.
    */
-  public static List<String> quickCommandLine() throws IOException {
-    List<String> line = new ArrayList<>(commandLine());
+  public static List<String> quickCommandLine(JvmOptions options) throws IOException {
+    List<String> line = new ArrayList<>(commandLine(options));
     line.add("-Xlog:disable");
     byte[] own = Files.readAllBytes(Path.of("/proc/self/cmdline"));
     Arrays.stream(new String(own, StandardCharsets.UTF_8).split("\0", -1))

@@ -31,6 +31,11 @@ class LauncherLinkTest {
     Path library = Files.createDirectories(tree.resolve("cli/target/dist/b/lib"));
     Files.copy(root.resolve("leasehold"), tree.resolve("leasehold"));
     Files.copy(root.resolve("build/find-jdk"), tree.resolve("build/find-jdk"));
+    Path options = Path.of("core/linux/src/main/resources/dev/leasehold/linux/process");
+    Files.createDirectories(tree.resolve(options));
+    for (String name : List.of("common.options", "command.options")) {
+      Files.copy(root.resolve(options).resolve(name), tree.resolve(options).resolve(name));
+    }
     Files.writeString(tree.resolve("cli/target/dist/current"), "b\n");
     Manifest manifest = new Manifest();
     manifest.getMainAttributes().put(Attributes.Name.MANIFEST_VERSION, "1.0");
