@@ -97,11 +97,9 @@ public final class Reap {
    * storage. Meanwhile the wdmd test stays armed, and this host is reset if the test expires.
    */
   private static void awaitAllExitedAndWrites(List<String> disks) {
-    String[] told = System.getenv().getOrDefault(GUARD_STATE_VARIABLE, "0 0").split(" ", -1);
+    String[] told = System.getenv().getOrDefault(GUARD_STATE_VARIABLE, "0 0 0 0").split(" ", -1);
     ProcessId command = processAt(told, 0);
-    // A run outlives upgrades, so its guard may be of any version. Some pass one more number after
-    // the command, and some pass no keeper.
-    ProcessId keeper = told.length < 4 ? new ProcessId(0, 0) : processAt(told, told.length - 2);
+    ProcessId keeper = processAt(told, 2);
     while (killRest(keeper, command)) {
       Threads.sleep(POLL_MILLIS);
     }
