@@ -3,6 +3,7 @@ package dev.leasehold.e2e.sanlock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Slow;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The launcher of the source tree, called by a link: in a tree of its own with these classes. */
+@Slow
 class LauncherLinkTest {
   @TempDir Path dir;
 
