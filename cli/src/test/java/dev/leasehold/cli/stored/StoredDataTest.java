@@ -232,9 +232,6 @@ class StoredDataTest {
     KnownStore known = new KnownStore(site.host(), store);
     assertThat(known.isRolledBack()).isFalse();
 
-    for (String lease : store.leases()) {
-      Files.delete(Path.of(store.address().leasePath(lease)));
-    }
     Files.delete(Path.of(store.address().lockspacePath()));
     store.createLockspace(
         known.clusterId().orElseThrow(),
@@ -269,6 +266,7 @@ class StoredDataTest {
 
   @Test
   void theLeasesSayWhoHasThemAndWhoWroteLast() throws Exception {
+    site.unpackLeases();
     MemorySegment web = lease(LeaseName.ofPath(IMAGES + "web.raw"));
     LeaderRecord leader = LeaderRecord.decode(web, 0);
     Geometry geometry = Geometry.ofLeader(leader.flags(), leader.sectorSize());

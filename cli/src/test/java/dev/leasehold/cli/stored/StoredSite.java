@@ -10,6 +10,7 @@ import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.SealedSettings;
+import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.HostPorts;
@@ -22,6 +23,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -49,23 +51,34 @@ record StoredSite(Path directory) {
     }
   }
 
+  /** Makes a copy without the leases of disks, which are most of the bytes. */
   static StoredSite copyOf(String release, Path directory) throws IOException {
-    copy(FOLDERS.resolve(release), directory);
-    try (FileSystem zip = FileSystems.newFileSystem(directory.resolve("store.zip"))) {
-      copy(zip.getPath("/"), directory.resolve("store"));
-    }
+    copy(FOLDERS.resolve(release), directory, _ -> true);
     StoredSite site = new StoredSite(directory);
+    site.unpack(name -> !LeaseName.is(name));
     // Git keeps no modes, and a key that others can read is refused.
     Files.setPosixFilePermissions(site.keyFile(), PosixFilePermissions.fromString("rw-------"));
     return site;
   }
 
-  private static void copy(Path from, Path to) throws IOException {
+  void unpackLeases() throws IOException {
+    unpack(LeaseName::is);
+  }
+
+  private void unpack(Predicate<String> names) throws IOException {
+    try (FileSystem zip = FileSystems.newFileSystem(directory.resolve("store.zip"))) {
+      copy(zip.getPath("/"), directory.resolve("store"), names);
+    }
+  }
+
+  private static void copy(Path from, Path to, Predicate<String> names) throws IOException {
     try (Stream<Path> all = Files.walk(from)) {
       for (Path file : all.filter(Files::isRegularFile).toList()) {
-        Path target = to.resolve(from.relativize(file).toString());
-        Files.createDirectories(target.getParent());
-        Files.write(target, Files.readAllBytes(file));
+        String name = from.relativize(file).toString();
+        if (names.test(name)) {
+          Files.createDirectories(to.resolve(name).getParent());
+          Files.write(to.resolve(name), Files.readAllBytes(file));
+        }
       }
     }
   }
