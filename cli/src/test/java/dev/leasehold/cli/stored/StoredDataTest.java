@@ -153,6 +153,7 @@ class StoredDataTest {
     assertThat(settings.mutes())
         .extracting(Mute::kind, Mute::subject, Mute::severity)
         .containsExactly(tuple(ProblemKind.HOST_DRAINED, "labb", Problem.Severity.NOTICE));
+    assertThat(settings.serial()).isPositive();
     assertThat(site.copyOfSettings()).isEqualTo(settings);
     assertThat(SealedSettings.claimedKeyIds(site.store().records())).isEqualTo(keyIds());
 
@@ -252,7 +253,10 @@ class StoredDataTest {
         .containsExactly(tuple("laba", LABA), tuple("labb", LABB));
     for (HostRecord host : hosts) {
       assertThat(host.fireTimeout()).isEqualTo(10);
-      assertThat(host.hasFailover()).isTrue();
+      assertThat(host.settings().values())
+          .containsKeys(typedSettings().keySet().toArray(Key[]::new))
+          .containsEntry(Key.RESTART_GUESTS, "autostart")
+          .containsEntry(Key.ISOLATION_TOLERANCE, "0");
       assertThat(host.facts().version()).isEqualTo(version());
       assertThat(host.facts().hasWatchdog()).isTrue();
       assertThat(host.facts().leasesNetworkDisks()).isTrue();
@@ -350,6 +354,21 @@ class StoredDataTest {
     assertIsAsLibvirtHadIt(archive(VAULT));
   }
 
+  /** A record without these fields is valid, so nothing else would show that they were lost. */
+  @Test
+  void theFieldsThatHaveDefaultsAreRead() throws Exception {
+    GuestRecord vault = record(VAULT);
+    Definition definition = vault.guest().definition();
+
+    assertThat(definition.definedOn()).isEqualTo(machineOf("laba"));
+    assertThat(definition.written()).isAfter(ownEvents().getFirst().at());
+    assertThat(definition.leftovers().present()).isPresent();
+    assertThat(vault.firmware().orElseThrow().written()).containsOnlyKeys(FirmwareKind.values());
+    // These stored values equal the defaults, so only the writer can show that the names are kept.
+    assertThat(new String(GuestStore.encode(vault), UTF_8).lines())
+        .contains("presence=DEFINED", "arrival=false");
+  }
+
   private void assertIsAsLibvirtHadIt(GuestArchive vault) throws Exception {
     assertThat(tagsOf(xmlIn(vault, GuestArchive.DEFINED)))
         .containsExactlyElementsOf(tagsOf(site.ofLibvirt("vault.xml")));
@@ -418,6 +437,9 @@ class StoredDataTest {
 
     removeFromStore(isSince("0.6.0") ? "record-" : "guest-");
 
+    if (isSince("0.7.0")) {
+      assertThat(site.guests().lastSeenDisks()).containsEntry(WEB, List.of(IMAGES + "web.raw"));
+    }
     assertThat(site.guests().recordDefinition(web, archive)).as("as a first record").isFalse();
     assertThat(site.guestsOnNewHost().recordDefinition(web, archive)).isTrue();
   }
