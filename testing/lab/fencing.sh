@@ -1,8 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # Plays power fencing on the three hosts of month.sh, with the default timeouts, Debian's fence_ipmilan, and a simulated BMC for each host.
-#   fencing.sh harmless [MINUTES]   plays faults that must get no host fenced, under load, for 60 minutes; then a power cut as the control
-#   fencing.sh pacemaker [ROUNDS]   times 5 failovers after a power cut with Leasehold, and 5 with Pacemaker
+#   fencing.sh harmless             plays faults that must get no host fenced, under load, for MINUTES=60; then a power cut as the control
+#   fencing.sh pacemaker            times ROUNDS=5 failovers after a power cut with Leasehold, and as many with Pacemaker
 #   fencing.sh in HOST COMMAND      runs a command on a host of a lab that was kept
 #   fencing.sh end                  ends a lab that was kept
 #   PACKAGES=DIRECTORY              has the Debian packages to test; the default is packaging/target/quick
@@ -13,18 +13,13 @@
 # shellcheck disable=SC2034,SC2317 # The sourced files use the variables, and call the functions.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
-PACKAGES=${PACKAGES:-$here/../../packaging/target/quick}
 LAB=$(realpath -m "${LAB:-$here/target/fencing}")
 export LAB
 
 # shellcheck source=testing/lab/month/site.sh
 . "$here/month/site.sh"
-# shellcheck source=testing/lab/month/phases.sh
-. "$here/month/phases.sh"
 io_timeout=10 fire_timeout=60 suite=trixie-fencing
 agent='fence_ipmilan --ip=$LEASEHOLD_HOST-ipmi --lanplus --cipher=3 --username=leasehold --password-script=/etc/leasehold/private/ipmi-password --action=off'
-
-judge() { :; } # "broken" calls the judge of the month's messages.
 
 # --- The site
 
@@ -40,12 +35,6 @@ start_bmcs() {
   done
 }
 
-end_site() {
-  local pid
-  for pid in $(pgrep -f bmc.py); do [ ! "/proc/$pid/ns/net" -ef "$LAB/switch" ] || kill $pid; done
-  end_lab
-}
-
 install_fencing_host() { # HOST
   install_host $1
   on $1 "for n in 1 2 3; do echo 10.8.0.10\$n kvm\$n-ipmi; done >>/etc/hosts; cd /etc/leasehold/private
@@ -53,15 +42,15 @@ install_fencing_host() { # HOST
     echo 'fence_command = \"$agent\"' >>leasehold.conf.private"
 }
 
-set_site_up() {
-  phase=set-up
+set_up() {
+  need_bmc
   prepare_lab
   start_bmcs
   at_once install_fencing_host "${hosts[@]}"
-  on kvm1 "$setup"
-  join kvm2
-  join kvm3
+  form_cluster
 }
+
+after_breakdown() { snapshot broken; }
 
 add_guest() { on $1 "new-guest $2; virsh start $2"; guests+=("$2"); } # HOST GUEST
 
@@ -87,7 +76,7 @@ time_failover() { # GUEST
   victim=$(qemu_host $1) || broken "$1 does not run"
   sleep $((RANDOM % 5)).$((RANDOM % 10))
   begun=$EPOCHREALTIME
-  switch ip link set $victim nomaster # The kernel of a dying container would answer for a moment.
+  pull_cable $victim lan # The kernel of a dying container would answer for a moment.
   cut_power $victim
   until other=$(qemu_host $1) && [ $other != $victim ]; do
     [ $((EPOCHSECONDS - ${begun%.*})) -lt 300 ] || broken "$1 has not failed over"
@@ -103,24 +92,4 @@ time_failover() { # GUEST
 # shellcheck source=testing/lab/fencing/pacemaker.sh
 . "$here/fencing/pacemaker.sh"
 
-main() {
-  case ${1-} in
-  in) exec "$debian" in "$2" bash -c "${*:3}" ;;
-  end) end_site; exit ;;
-  harmless | pacemaker) ;;
-  *) sed -nE '3,12s/^# ?//p' "$0"; exit 64 ;;
-  esac
-  [ "$(id -u)" = 0 ] || { echo 'the lab needs root, to boot its hosts: use sudo' >&2; exit 77; }
-  /usr/bin/python3 -c 'import pyghmi' 2>/dev/null || { echo 'the BMC is missing: apt-get install python3-pyghmi' >&2; exit 69; }
-  mkdir -p "$LAB"
-  exec 8>"$LAB/lock"
-  flock --nonblock 8 || { echo "another lab runs in $LAB" >&2; exit 2; }
-  end_site
-  trap 'save_journals; [ -n "${KEEP-}" ] || end_site' EXIT
-  trap 'exit 130' INT TERM
-  set_site_up
-  phase=$1
-  "play_$1" "${@:2}"
-  exit
-}
-main "$@"
+run_lab "$@"

@@ -21,6 +21,7 @@ has_kvm() { grep -qwE 'vmx|svm' /proc/cpuinfo && [ -c /dev/kvm ] && (: <>/dev/kv
 LAB=$(realpath -m "${LAB:-$here/target/stock}")
 MACHINES=${MACHINES:-$(has_kvm && echo qemu || echo uml)}
 export LAB MACHINES keep=${keep-} site=${site-} run=${run-} snapshots=${snapshots-}
+. "$here/runner.sh"
 . "$here/stock/machines.sh"
 . "$here/stock/site.sh"
 . "$here/stock/outcome.sh"
@@ -29,11 +30,9 @@ export LAB MACHINES keep=${keep-} site=${site-} run=${run-} snapshots=${snapshot
 . "$here/stock/scenes.sh"
 . "$here/stock/play.sh"
 
-refuse() { echo "$2" >&2; exit "$1"; }
-
 usage() {
   local name text star
-  sed -nE '3,/^set/s/^# ?//p' "$0"
+  print_help
   sed -nE 's/^scene_(.*)\(\) \{ # /\1 /p' "$here/stock/scenes.sh" | while read -r name text; do
     if is_among "${name//_/-}" "${gate[@]//[+@]/ }"; then star='*'; else star=' '; fi
     printf '%s %-19s%s\n' "$star" "${name//_/-}" "$text"
@@ -45,7 +44,7 @@ check_chain() { # CHAIN
   local scene
   [[ $1 =~ ^[a-z-]+(\+[a-z-]+)*(@(squash|nfs3|plain))?$ ]] || refuse 64 "$1 is not SCENE[+SCENE...][@squash|@nfs3|@plain]: see $0 --help"
   for scene in $(scenes_of "$1"); do
-    declare -F "scene_${scene//-/_}" >/dev/null || refuse 64 "there is no scene $scene: see $0 --help"
+    check_scenes "$scene"
     [[ $1 != *@plain ]] || is_among "$scene" "${comparable[@]}" || refuse 64 "$scene needs Leasehold. With @plain, choose from: ${comparable[*]}"
     [[ $1 != *+* || -z ${own_site[$scene]-} ]] || refuse 64 "$scene needs a site of its own: take it out of $1"
     [[ +$1 != *+$scene+* ]] || ! is_among "$scene" "${last_of_chain[@]}" || refuse 64 "$scene changes its site: put it at the end of $1"
@@ -55,12 +54,12 @@ check_chain() { # CHAIN
 check_needs() {
   local program
   is_among "$MACHINES" uml qemu || refuse 64 "MACHINES is $MACHINES: use uml or qemu"
-  [ "$(id -u)" = 0 ] || refuse 77 'the lab needs root: use sudo'
+  need_root
   for program in debootstrap qemu-system-x86_64 qemu-img ssh mkfs.ext4 gcc make flex bison bc xz cpio mformat ip pgrep git json_pp; do
     command -v $program >/dev/null || refuse 69 "$program is missing: apt-get install debootstrap debian-archive-keyring qemu-system-x86 \
 qemu-utils openssh-client e2fsprogs gcc libc6-dev make flex bison bc xz-utils cpio mtools iproute2 procps git perl"
   done
-  /usr/bin/python3 -c 'import pyghmi' 2>/dev/null || refuse 69 'the simulated BMC is missing: apt-get install python3-pyghmi'
+  need_bmc
   [ -z "${PACKAGES-}" ] || compgen -G "$PACKAGES/leasehold_*.deb" >/dev/null ||
     refuse 66 "$PACKAGES has no packages. Build them with build/packages, or leave PACKAGES unset"
 }
@@ -80,7 +79,7 @@ main() {
       --continue) [ -n "${2-}" ] || usage; continued=$2; shift ;;
       --keep) keep=yes ;;
       --jobs) [[ ${2-} =~ ^[1-9][0-9]*$ ]] || usage; jobs=$2; shift ;;
-      --in) exec nsenter --target "$(pgrep -P "$(cat "$2/pid")")" --net --mount --pid --wd "$here/stock.sh" --call "${@:3}" ;;
+      --in) enter "${@:2}" ;;
       --call) "${@:2}"; exit ;;
       *) usage ;;
     esac

@@ -5,14 +5,13 @@
 
 harmless=(crash network upgrade firewall frozen-daemon load restart storage network slow-nas crash nas-reboot network switch)
 
-set_cable() { if [ $2 = on ]; then switch ip link set $1 master lan; else switch ip link set $1 nomaster; fi; } # HOST on|off
 set_all_storage() { local host; for host in "${hosts[@]}"; do set_storage $host "$1"; done; }
 
 fault_crash() { on $1 'systemctl kill -s KILL --kill-whom=main leasehold'; }
 fault_restart() { on $1 'systemctl restart leasehold'; }
 fault_upgrade() { on $1 'dpkg -i /mnt/share/leasehold_*.deb'; }
 fault_frozen_daemon() { on $1 'systemctl kill -s STOP --kill-whom=main leasehold; sleep 15; systemctl kill -s CONT --kill-whom=main leasehold'; }
-fault_network() { set_cable $1 off; sleep 25; set_cable $1 on; }
+fault_network() { pull_cable $1 lan; sleep 25; plug_cable $1 lan; }
 fault_storage() { set_storage $1 hang; sleep 15; set_storage $1 ok; }
 fault_slow_nas() { set_all_storage 'delay 1500'; sleep 40; set_all_storage ok; }
 fault_nas_reboot() { set_all_storage hang; sleep 50; set_all_storage ok; }
@@ -34,18 +33,18 @@ fault_firewall() {
 # The one switch leads to the storage, too. The port of the named host comes back last.
 fault_switch() {
   local host
-  for host in "${hosts[@]}"; do set_cable $host off; done
+  for host in "${hosts[@]}"; do pull_cable $host lan; done
   set_all_storage hang
   for host in $(printf '%s\n' "${hosts[@]}" | grep -vx $1) $1; do
     sleep 10
-    set_cable $host on
+    plug_cable $host lan
     set_storage $host ok
   done
 }
 
 fence_attempts() { save_journals; cat "$records"/journal.kvm? | grep 'fencing it with fence_command'; }
 
-play_harmless() { # [MINUTES]
+scene_harmless() {
   local host end count=0 fault
   for host in "${hosts[@]}"; do
     add_guest $host on-$host
@@ -53,21 +52,21 @@ play_harmless() { # [MINUTES]
   done
   await_health
   await_calm
-  end=$((SECONDS + 60 * ${1:-60}))
+  end=$((SECONDS + 60 * ${MINUTES:-60}))
   while [ $SECONDS -lt $end ]; do
     fault=${harmless[count % ${#harmless[@]}]} host=${hosts[count % 3]} count=$((count + 1))
     note "fault $count: $fault, $host"
     "fault_${fault//-/_}" $host
     case $fault in network | firewall) sleep 5 ;; *) await_calm ;; esac
     await_writes "${guests[@]}"
-    ! fence_attempts || { note "FAILS: that fault has got a host fenced; the records are in $records"; return 1; }
+    ! fence_attempts || fail "that fault has got a host fenced"
   done
   for host in "${hosts[@]}"; do
-    [ "$(last_write on-$host | cut -d ' ' -f 2,3)" = "$host 1" ] || { note "FAILS: the guest of $host has booted anew"; return 1; }
+    [ "$(last_write on-$host | cut -d ' ' -f 2,3)" = "$host 1" ] || fail "the guest of $host has booted anew"
   done
   # Hosts that would not fence anybody at once would have proven nothing.
   await_calm
   time_failover on-kvm1
-  fence_attempts | grep -q 'on the network and on the storage' || { note 'FAILS: the control was not fenced at once'; return 1; }
-  note "HOLDS: none of $count faults has got a host fenced, and the power cut has"
+  fence_attempts | grep -q 'on the network and on the storage' || fail 'the control was not fenced at once'
+  note "none of $count faults has got a host fenced, and the power cut has"
 }

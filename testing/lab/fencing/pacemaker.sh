@@ -64,13 +64,14 @@ time_pacemaker() { # ROUNDS
   done
 }
 
-play_pacemaker() { # [ROUNDS]
+scene_pacemaker() {
   local ours=() theirs=()
-  time_leasehold "${1:-5}"
-  time_pacemaker "${1:-5}"
+  time_leasehold "${ROUNDS:-5}"
+  time_pacemaker "${ROUNDS:-5}"
   echo "From the power cut until the guest's QEMU runs on another host, in seconds:"
   echo "  $(quietly_on kvm1 leasehold --version | head -n 1): ${ours[*]}"
   echo "  $(quietly_on kvm1 pacemakerd --version | head -n 1): ${theirs[*]}"
   awk -v ours="$(median "${ours[@]}")" -v theirs="$(median "${theirs[@]}")" \
-    'BEGIN { printf "medians: %.1f s and %.1f s; Leasehold / Pacemaker = %.2f (target 1, at most 1.5)\n", ours, theirs, ours / theirs; exit ours > 1.5 * theirs }'
+    'BEGIN { printf "medians: %.1f s and %.1f s; Leasehold / Pacemaker = %.2f (target 1, at most 1.5)\n", ours, theirs, ours / theirs; exit ours > 1.5 * theirs }' ||
+    fail 'the failover takes too long'
 }

@@ -36,18 +36,6 @@ install_policy() { # HOST
   [ "$1" = kvm1 ] || chroot . setfattr -n security.selinux -v system_u:object_r:virtqemud_exec_t:s0 /usr/sbin/libvirtd
 }
 
-run_machine() { # MACHINE
-  local own=(lsm=selinux audit=1 audit_backlog_limit=8192) i
-  [ "$1" != nas ] || own=(lsm=yama 'ssl1=null,fd:3')
-  for i in "${!cards[@]}"; do own+=("vec$i:transport=tap,ifname=$1-${cards[i]},gro=1,mac=$(mac_address "$1" $i)"); done
-  until "$here/uml/boot" "$("$here/uml/fetch-kernel")" "$(debian_tree)" "${number[$1]}" "mem=${memory[$1]}" "ubd0=$1.raw" \
-    root=/dev/ubda $kernel_options rt_group_sched=0 "${own[@]}" 3>>disks; do
-    say "$1 went down"
-    hang_up "$1"
-    sleep 1
-  done
-}
-
-power_on() { # MACHINE
-  (unshare --pid --fork --kill-child "$here/selinux.sh" --call run_machine "$1" </dev/null >>"$1.console" 2>&1 & echo $! >"$1.pid")
+run_uml() { # MACHINE
+  if [ "$1" = nas ]; then keep_uml_running nas lsm=yama 'ssl1=null,fd:3'; else keep_uml_running "$1" lsm=selinux audit=1 audit_backlog_limit=8192; fi
 }

@@ -16,6 +16,22 @@ kernel_options='rootfstype=ext4 rootflags=barrier=0 rw systemd.ssh_auto=no'
 debian_tree() { echo "$("$here/debian.sh" tree trixie-stock)/root"; }
 mac_address() { echo "52:54:00:0$2:00:0${number[$1]}"; } # MACHINE INDEX-OF-CARD
 
+# --- Namespaces
+
+script=$here/${0##*/} # stock.sh or selinux.sh, whose option --call runs one of their functions
+
+# Runs a function in this directory and in namespaces of its own, so that its machines and its network end with it.
+isolated() { # DIRECTORY FUNCTION ARGUMENT...
+  env -C "$1" setpriv --pdeathsig KILL unshare --net --mount --pid --fork --kill-child --mount-proc "$script" --call "${@:2}" </dev/null &
+  echo $! >"$1/pid"
+  wait $!
+}
+
+new_directory() { rm -rf --one-file-system "$1" && mkdir -p "$1"; }
+
+# Replaces this process by a function that runs in the namespaces of "isolated".
+enter() { exec nsenter --target "$(pgrep -P "$(cat "$1/pid")")" --net --mount --pid --wd "$script" --call "${@:2}"; } # DIRECTORY FUNCTION ARGUMENT...
+
 # --- Disks
 
 # Writes the disk of each machine, as Debian's installer leaves it. Root can log in from the lab, and from host to host.
@@ -88,16 +104,21 @@ copy_machines() { cp --sparse=always "$1"/{{nas,kvm1,kvm2}.raw,key,kernel,initrd
 
 # --- Power
 
+# The option lsm undoes a difference to Debian's ordinary kernel, and so does rt_group_sched below.
 run_uml() { # MACHINE
-  local own=(ubd1c=shared.raw) i
+  local own=(ubd1c=shared.raw)
   case $1 in
     nas) own=('ssl1=null,fd:3') ;;
     kvm1) own+=(modules_load=softdog) ;;
   esac
+  keep_uml_running "$1" lsm=yama,apparmor "${own[@]}"
+}
+
+keep_uml_running() { # MACHINE OPTION-OF-THE-KERNEL...: boots it again after each reboot or reset
+  local own=("${@:2}") i
   for i in "${!cards[@]}"; do own+=("vec$i:transport=tap,ifname=$1-${cards[i]},gro=1,mac=$(mac_address "$1" $i)"); done
-  # The options lsm and rt_group_sched undo two differences to Debian's ordinary kernel.
   until "$here/uml/boot" "$("$here/uml/fetch-kernel")" "$(debian_tree)" "${number[$1]}" "mem=${memory[$1]}" "ubd0=$1.raw" \
-    root=/dev/ubda $kernel_options lsm=yama,apparmor rt_group_sched=0 "${own[@]}" 3>>disks; do
+    root=/dev/ubda $kernel_options rt_group_sched=0 "${own[@]}" 3>>disks; do
     say "$1 went down"
     hang_up "$1"
     sleep 1
@@ -129,7 +150,7 @@ run_qemu() { # MACHINE
 
 power_on() { # MACHINE
   truncate -s 2G shared.raw
-  (unshare --pid --fork --kill-child "$here/stock.sh" --call "run_${kind[$1]}" "$1" </dev/null >>"$1.console" 2>&1 & echo $! >"$1.pid")
+  (unshare --pid --fork --kill-child "$script" --call "run_${kind[$1]}" "$1" </dev/null >>"$1.console" 2>&1 & echo $! >"$1.pid")
 }
 
 is_off() { [ ! -e "/proc/$(cat "$1.pid")/exe" ]; } # MACHINE

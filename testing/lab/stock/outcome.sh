@@ -6,17 +6,12 @@ guests=(web1 vault db2)
 declare -A column=([owner]=2 [boots]=3 [writes]=4 [errors]=5 [uefi_boots]=6 [tpm_resets]=7)
 
 say() { echo "$(date +%T) $*"; }
+announce() { say "$@"; }
 note() { say "$*"; echo "$*" >>notes; } # also for the table of results
 fail() { note "$*"; exit 1; }
 is_plain() { [ "$site" = plain ]; }
 
-within() { # SECONDS WHAT COMMAND...: repeats the command until it succeeds
-  local end=$((SECONDS + $1))
-  until "${@:3}"; do
-    [ $SECONDS -lt $end ] || fail "waited $1 s in vain for $2"
-    sleep "${poll:-1}"
-  done
-}
+within() { eventually "$1" "${@:3}" || fail "waited $1 s in vain for $2"; } # SECONDS WHAT COMMAND...
 
 prints() { # HOST COMMAND PATTERN: whether the command's output has the pattern, wherever its lines are wrapped
   on "$1" "$2" >printed 2>&1 || true

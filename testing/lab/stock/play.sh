@@ -8,7 +8,6 @@
 #   C.S.row          the result of scene S of chain C. A scene that has a result is not played again, not even after a failure.
 #   C.S-SCENE/       the log, consoles and journals of the site that was booted for that scene, and served the following ones
 
-is_among() { [[ " ${*:2} " = *" $1 "* ]]; } # WORD WORDS...
 scenes_of() { tr + ' ' <<<"${1%@*}"; } # CHAIN
 digest() { cat "$@" | sha256sum | head -c 8; } # FILE...
 
@@ -16,15 +15,8 @@ digest() { cat "$@" | sha256sum | head -c 8; } # FILE...
 # because an interrupted scene would otherwise count as failed.
 spawn() { setpriv --pdeathsig KILL setsid "$here/stock.sh" --call "$@" & } # FUNCTION ARGUMENT...
 
-# Runs a function in a new directory and in namespaces of its own, so that its machines and its network end with it.
-isolated() { # DIRECTORY FUNCTION ARGUMENT...
-  rm -rf --one-file-system "$1"
-  mkdir -p "$1"
-  env -C "$1" setpriv --pdeathsig KILL unshare --net --mount --pid --fork --kill-child --mount-proc \
-    "$here/stock.sh" --call "${@:2}" </dev/null 4>&1 >"$1/log" 2>&1 &
-  echo $! >"$1/pid"
-  wait $!
-}
+# Like "isolated", in a new directory, and with the output in its file "log". Descriptor 4 leads to the terminal.
+logged() { new_directory "$1"; isolated "$@" 4>&1 >"$1/log" 2>&1; } # DIRECTORY FUNCTION ARGUMENT...
 
 # --- Snapshots
 
@@ -43,7 +35,7 @@ provide_snapshot() { # STAGE: makes it unless it exists, or has failed in this r
     [ ! -e "$directory/made" ] || return 0
     [ ! -e "$run/snapshot-failed" ] || return 1
     say "making the snapshot $directory"
-    site='' isolated "$directory" make_snapshot "$1" && return
+    site='' logged "$directory" make_snapshot "$1" && return
     say "that snapshot has failed: see $directory/log" | tee "$run/snapshot-failed"
     return 1
   } 9>"$directory.lock"
@@ -64,12 +56,25 @@ make_snapshot() { # STAGE
 
 # --- One site
 
-write_row() { # ID SCENE RESULT SECONDS NOTES
-  printf '%-22s %-7s %5d s  %s\n' "$2${site:+@$site}" "$3" "$4" "$5" | tee "$run/$1.new"
-  mv "$run/$1.new" "$run/$1.row"
+end_scene() { # RESULT
+  local row=$run/$chain_number.$scene_number
+  format_row "$scene${site:+@$site}" "$1" "$(sed -z 's/\n$//; s/\n/; /g' notes)" | tee "$row.new" >&4
+  mv "$row.new" "$row.row"
+  : >notes
+  scene_number=$((scene_number + 1))
 }
 
-end_scene() { write_row "$chain_number.$scene_number" "$scene" "$1" $((SECONDS - began)) "$(sed -z 's/\n$//; s/\n/; /g' notes)" >&4; } # RESULT
+before_scene() {
+  [ $scene_number = $first_scene_number ] || restore_site
+  await_end_of_doubts
+  begin_counting
+}
+
+after_scene() {
+  judge
+  judge_notifications
+  judge_headlines
+}
 
 keep_journals() {
   local machine
@@ -79,7 +84,7 @@ keep_journals() {
 
 # Boots a snapshot, brings it to the wanted stage, and plays the scenes until one of them fails.
 play_site() { # STAGE-OF-SNAPSHOT WANTED-STAGE CHAIN-NUMBER SCENE-NUMBER SCENE...
-  chain_number=$3 scene_number=$4 scene=$5 began=$SECONDS
+  chain_number=$3 first_scene_number=$4 scene_number=$4 scene=$5 began=$SECONDS
   : >notes
   set -E
   trap 'note "a command has failed in ${FUNCNAME[*]:0:2}"' ERR
@@ -92,20 +97,7 @@ play_site() { # STAGE-OF-SNAPSHOT WANTED-STAGE CHAIN-NUMBER SCENE-NUMBER SCENE..
   none_has_booted_twice
   [ "$scene" = setup ] || skip_notifications # That scene answers for the set-up, the shutdown and the boot of the site.
   begin_watching_headlines
-  for scene in "${@:5}"; do
-    [ $scene_number = "$4" ] || restore_site
-    await_end_of_doubts
-    say "the scene $scene begins"
-    began=$SECONDS
-    begin_counting
-    "scene_${scene//-/_}"
-    judge
-    judge_notifications
-    judge_headlines
-    end_scene holds
-    : >notes
-    scene_number=$((scene_number + 1))
-  done
+  play "${@:5}"
 }
 
 # Plays the scenes of a chain that have no result yet. After a failure, the remaining scenes get a new site.
@@ -125,7 +117,7 @@ play_chain() { # NUMBER CHAIN
     provide_snapshot $origin || return 0
     directory=$run/$1.$i-${scenes[i]}
     say "booting a site for ${scenes[*]:i}${site:+ @$site}"
-    isolated "$directory" play_site $origin $stage "$1" $i "${scenes[@]:i}" || true
+    logged "$directory" play_site $origin $stage "$1" $i "${scenes[@]:i}" || true
     rm -f "$directory"/{*.raw,kernel,initrd}
   done
 }

@@ -10,23 +10,23 @@ store_format=sanlock
 takeover_limit=400
 
 # Starts Ceph with the pool "vms" and the file system "fs", and puts ceph.conf and the clients' keys into /mnt/share.
-ceph_start() { must stor /mnt/share/lab/start-ceph; }
+ceph_start() { on stor /mnt/share/lab/start-ceph; }
 
 # ceph_configure HOST: gives the host those files, and gives its libvirt the key of client.libvirt.
 ceph_configure() {
-  must "$1" 'cp /mnt/share/ceph.* /etc/ceph/'
+  on "$1" 'cp /mnt/share/ceph.* /etc/ceph/'
   ceph_define_secret "$1" libvirt $ceph_secret
 }
 
 # ceph_define_secret HOST CLIENT UUID
 ceph_define_secret() {
-  must "$1" "virsh secret-define /dev/stdin <<<\"<secret><uuid>$3</uuid><usage type='ceph'><name>$2</name></usage></secret>\"
+  on "$1" "virsh secret-define /dev/stdin <<<\"<secret><uuid>$3</uuid><usage type='ceph'><name>$2</name></usage></secret>\"
     ceph-authtool --print-key -n client.$2 /mnt/share/ceph.client.$2.keyring >/tmp/key; virsh secret-set-value $3 --file /tmp/key"
 }
 
 # cephfs_mount HOST: mounts the file system at /srv/shared, with FUSE.
 cephfs_mount() {
-  must "$1" 'mkdir -p /srv/shared; systemd-run -u cephfs ceph-fuse -f --id fs /srv/shared; until mountpoint -q /srv/shared; do sleep 0.5; done
+  on "$1" 'mkdir -p /srv/shared; systemd-run -u cephfs ceph-fuse -f --id fs /srv/shared; until mountpoint -q /srv/shared; do sleep 0.5; done
     mount -i -o remount,bind,nosuid,nodev,nosymfollow none /srv/shared'
 }
 

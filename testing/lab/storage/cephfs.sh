@@ -10,12 +10,12 @@ io_timeout='' # the guests of the surviving host depend on what "leasehold setup
 scenes="timeouts $scenes"
 
 storage_start() { ceph_start; }
-storage_attach() { must "$1" 'cp /mnt/share/ceph.* /etc/ceph/'; cephfs_mount "$1"; }
-storage_prepare() { must stor 'cp /mnt/share/ceph.client.fs.keyring /etc/ceph/'; cephfs_mount stor; }
+storage_attach() { on "$1" 'cp /mnt/share/ceph.* /etc/ceph/'; cephfs_mount "$1"; }
+storage_prepare() { on stor 'cp /mnt/share/ceph.client.fs.keyring /etc/ceph/'; cephfs_mount stor; }
 
-disk_create() { must stor "cp /mnt/share/empty.raw /srv/shared/$1.raw; sync /srv/shared/$1.raw"; }
+disk_create() { on stor "cp /mnt/share/empty.raw /srv/shared/$1.raw; sync /srv/shared/$1.raw"; }
 disk_xml() { file_disk_xml "/srv/shared/$1.raw"; }
-disk_copy() { must stor "dd if=/srv/shared/$1.raw of=/mnt/share/found.raw bs=4M iflag=direct"; }
+disk_copy() { on stor "dd if=/srv/shared/$1.raw of=/mnt/share/found.raw bs=4M iflag=direct"; }
 
 # The death of a host stalls the other host's renewals (docs/spec/cluster-file-systems.md), and each command must allow for that.
 scene_timeouts() {

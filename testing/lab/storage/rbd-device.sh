@@ -12,21 +12,21 @@ store=/dev/rbd/vms/leases
 
 storage_start() {
   ceph_start
-  must stor 'rbd create --size 64M --image-feature layering vms/leases; rbd create --size 64M vms/usual'
+  on stor 'rbd create --size 64M --image-feature layering vms/leases; rbd create --size 64M vms/usual'
 }
 
 storage_attach() {
   ceph_configure "$1"
-  must "$1" "modprobe rbd; rbd --id libvirt map vms/leases; until [ -b $store ]; do sleep 1; done"
+  on "$1" "modprobe rbd; rbd --id libvirt map vms/leases; until [ -b $store ]; do sleep 1; done"
 }
 
 # An image with Ceph's default features has exclusive-lock.
 storage_prepare() {
-  must kvm1 'rbd --id libvirt map vms/usual; until [ -b /dev/rbd/vms/usual ]; do sleep 1; done'
+  on kvm1 'rbd --id libvirt map vms/usual; until [ -b /dev/rbd/vms/usual ]; do sleep 1; done'
   expect_words kvm1 'leasehold setup --yes /dev/rbd/vms/usual' 'vms/usual, which has the feature exclusive-lock'
-  must kvm1 'rbd unmap vms/usual'
+  on kvm1 'rbd unmap vms/usual'
 }
 
-disk_create() { must stor "rbd import --no-progress --image-feature layering,exclusive-lock /mnt/share/empty.raw vms/$1"; }
+disk_create() { on stor "rbd import --no-progress --image-feature layering,exclusive-lock /mnt/share/empty.raw vms/$1"; }
 disk_xml() { rbd_disk_xml "$1"; }
-disk_copy() { must stor "rbd export --no-progress vms/$1 /mnt/share/found.raw"; }
+disk_copy() { on stor "rbd export --no-progress vms/$1 /mnt/share/found.raw"; }

@@ -12,7 +12,7 @@
 store=/srv/shared/leases
 io_timeout=12 # outlasts the stall of CephFS, which storage_start halves
 cut_seconds=180
-scenes='unsafe_images refused_start migration power_cut cut_cable_with_ghost'
+scenes='unsafe-images refused-start migration power-cut cut-cable-with-ghost'
 
 # The worst case: the socket of a dead QEMU does not give up, neither after 100 s nor for lack of an answer to ARP.
 never_give_up='sysctl --ignore net.ipv4.tcp_orphan_retries=200 net.ipv4.tcp_retries2=200 net.ipv4.tcp_rto_max_ms=5000
@@ -20,19 +20,19 @@ never_give_up='sysctl --ignore net.ipv4.tcp_orphan_retries=200 net.ipv4.tcp_retr
 
 storage_start() {
   ceph_start
-  must stor 'ceph fs set fs session_timeout 30'
+  on stor 'ceph fs set fs session_timeout 30'
 }
 
 storage_attach() {
   ceph_configure "$1"
   cephfs_mount "$1"
-  must "$1" "$never_give_up"
+  on "$1" "$never_give_up"
 }
 
 # disk_create IMAGE [FEATURES]
-disk_create() { must stor "rbd import --no-progress --image-feature ${2:-layering,exclusive-lock} /mnt/share/empty.raw vms/$1"; }
+disk_create() { on stor "rbd import --no-progress --image-feature ${2:-layering,exclusive-lock} /mnt/share/empty.raw vms/$1"; }
 disk_xml() { rbd_disk_xml "$1"; }
-disk_copy() { must stor "rbd export --no-progress vms/$1 /mnt/share/found.raw"; }
+disk_copy() { on stor "rbd export --no-progress vms/$1 /mnt/share/found.raw"; }
 
 # "leasehold check" must name an image without the exclusive lock, and a client that may not blocklist another one.
 scene_unsafe_images() {
@@ -40,14 +40,14 @@ scene_unsafe_images() {
   disk_create unlocked layering
   define_guest $other first 3 "$(rbd_disk_xml unlocked)"
   disk_create locked layering,exclusive-lock
-  must stor "ceph auth get-or-create client.weak mon 'allow r' osd 'profile rbd pool=vms' >/mnt/share/ceph.client.weak.keyring"
+  on stor "ceph auth get-or-create client.weak mon 'allow r' osd 'profile rbd pool=vms' >/mnt/share/ceph.client.weak.keyring"
   ceph_define_secret $other weak $secret
   define_guest $other second 4 "$(rbd_disk_xml locked weak $secret)"
-  must $other 'cp /mnt/share/ceph.* /etc/ceph/; virsh start first; virsh start second'
+  on $other 'cp /mnt/share/ceph.* /etc/ceph/; virsh start first; virsh start second'
 
   expect_words $other 'leasehold check' 'vms/unlocked.*exclusive-lock'
   expect_words $other 'leasehold check' 'weak.*blocklist'
-  must $other 'for guest in first second; do virsh destroy $guest; virsh undefine $guest; done'
+  on $other 'for guest in first second; do virsh destroy $guest; virsh undefine $guest; done'
 }
 
 # The ghost is a network namespace on stor, and counts as kvm3. It leaves a write pending on two images. The write must land on the
@@ -56,18 +56,18 @@ scene_cut_cable_with_ghost() {
   local image
   start_ghost
   pull_cable kvm3 st
-  must stor 'for image in fenced unfenced; do echo "write -P 0xa3 0 64k" >/tmp/$image; done'
-  await "$patience" ghost_has_pending_writes 2 || broken 'the ghost leaves no writes pending'
+  on stor 'for image in fenced unfenced; do echo "write -P 0xa3 0 64k" >/tmp/$image; done'
+  succeeds_within "$patience" ghost_has_pending_writes 2 || broken 'the ghost leaves no writes pending'
   # They are frozen and not killed, because an OSD may discard a write if the end of its connection follows at once.
-  must stor 'systemctl kill --signal STOP ghost-fenced ghost-unfenced'
+  on stor 'systemctl kill --signal STOP ghost-fenced ghost-unfenced'
 
   scene_cut_cable
 
-  for image in fenced unfenced; do must stor "$(qemu_io_for $image) -c 'write -P 0xa9 0 64k'"; done
+  for image in fenced unfenced; do on stor "$(qemu_io_for $image) -c 'write -P 0xa9 0 64k'"; done
   ghost_has_pending_writes 2 || broken "the kernel has given the ghost's writes up"
   plug_cable kvm3 st
-  await 240 ghost_has_pending_writes 0 || broken 'the ghost does not send its writes'
-  await 30 image_has_mark unfenced 0xa3 || broken "the ghost's write has not landed on the image without the exclusive lock"
+  succeeds_within 240 ghost_has_pending_writes 0 || broken 'the ghost does not send its writes'
+  succeeds_within 30 image_has_mark unfenced 0xa3 || broken "the ghost's write has not landed on the image without the exclusive lock"
   note "without Leasehold and without the exclusive lock, a frozen QEMU's write has landed after the takeover"
   sleep 5 # for the other write, which was sent at the same time
   image_has_mark fenced 0xa9 >/dev/null || fail "a frozen QEMU's write has landed in spite of the exclusive lock"
@@ -79,17 +79,17 @@ start_ghost() {
   local image
   disk_create fenced
   disk_create unfenced layering
-  must stor "ip netns add ghost; ip link add st3 up master st type veth peer name st netns ghost
+  on stor "ip netns add ghost; ip link add st3 up master st type veth peer name st netns ghost
     ip netns exec ghost sh -ec 'ip addr add 10.7.0.3/24 dev st; ip link set st up; $never_give_up'"
   for image in fenced unfenced; do
-    must stor "mkfifo /tmp/$image; systemd-run -u ghost-$image sh -c 'exec nsenter --net=/run/netns/ghost $(qemu_io_for $image) <>/tmp/$image'
+    on stor "mkfifo /tmp/$image; systemd-run -u ghost-$image sh -c 'exec nsenter --net=/run/netns/ghost $(qemu_io_for $image) <>/tmp/$image'
       echo 'write -P 0xa0 0 64k' >/tmp/$image"
-    await "$patience" image_has_mark $image 0xa0 || broken 'the ghost cannot write'
+    succeeds_within "$patience" image_has_mark $image 0xa0 || broken 'the ghost cannot write'
   done
 }
 
 qemu_io_for() { echo "qemu-io -f raw -t none rbd:vms/$1:id=libvirt:keyring=/mnt/share/ceph.client.libvirt.keyring"; } # IMAGE
-image_has_mark() { on stor "$(qemu_io_for "$1") -r -c 'read -P $2 0 64k'"; }                                           # IMAGE MARK
+image_has_mark() { try_on stor "$(qemu_io_for "$1") -r -c 'read -P $2 0 64k'"; }                                           # IMAGE MARK
 
 # ghost_has_pending_writes COUNT: so many of the ghost's connections have a block in their queue.
-ghost_has_pending_writes() { [ "$(on stor 'ip netns exec ghost ss -Htn' | awk '$3 > 30000' | wc -l)" = "$1" ]; }
+ghost_has_pending_writes() { [ "$(try_on stor 'ip netns exec ghost ss -Htn' | awk '$3 > 30000' | wc -l)" = "$1" ]; }

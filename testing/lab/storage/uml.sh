@@ -6,7 +6,7 @@
 # overlay of stor's own, so no disk image has to be built, and the packages are installed once, at full speed.
 # A third cable, which is never pulled, brings the commands of the lab to the host: kvmN is 10.9.N.2.
 
-host_create() {
+install_host() {
   local kernel
   kernel=$("$here/uml/fetch-kernel") || broken 'user-mode Linux cannot be fetched'
   (
@@ -14,33 +14,34 @@ host_create() {
     [ ! -e "$share/kernel" ] || exit 0
     install -D "$kernel/bin/linux.uml" "$here/uml/boot" -t "$share/kernel/bin"
     # libvirt probes QEMU here, where that is fast, and the hosts inherit its cache.
-    must stor 'dpkg -i /mnt/share/lab/*.deb; mkdir -p /dev/net; mknod /dev/net/tun c 10 200
+    on stor 'dpkg -i /mnt/share/*.deb; mkdir -p /dev/net; mknod /dev/net/tun c 10 200
       systemctl start libvirtd; virsh capabilities >/dev/null; systemctl -q stop libvirtd{,.socket,-ro.socket,-admin.socket}'
   ) 9>"$LAB/kernel.lock" || exit 2
-  must stor "/mnt/share/lab/uml-create ${1#kvm} $fire_timeout $io_timeout"
+  on stor "/mnt/share/lab/uml-create ${1#kvm} $fire_timeout $io_timeout"
   "$here/uml/adapt-root" "/proc/$(container_init stor)/root/srv/$1" || broken "the root file system of $1 cannot be prepared"
-  host_boot "$1"
+  power_on "$1"
 }
 
-host_boot() {
+power_on() {
   local number=${1#kvm}
   plug_cable "$1" st
-  plug_cable "$1" hb
+  plug_cable "$1" lan
   # The play restarts the daemon once the storage is attached. On a busy machine, a restart can outlast the short timeouts
   # of the lab, and the watchdog would reset the host. So the daemon does not start at the boot.
-  must stor "rm -f /srv/$1/etc/systemd/system/multi-user.target.wants/leasehold.service"
-  must stor "systemd-run -q --collect -u $1 -p TasksMax=infinity -p KillSignal=9 -p StandardOutput=truncate:/mnt/share/$1.console \
+  on stor "rm -f /srv/$1/etc/systemd/system/multi-user.target.wants/leasehold.service"
+  on stor "systemd-run -q --collect -u $1 -p TasksMax=infinity -p KillSignal=9 -p StandardOutput=truncate:/mnt/share/$1.console \
     /mnt/share/kernel/bin/boot /mnt/share/kernel / $number mem=1200M loglevel=5 \
     root=/dev/root rootfstype=hostfs rootflags=/srv/$1 rw ubd0=/mnt/share/$1.disk systemd.default_timeout_start_sec=300 \
-    vec0:transport=tap,ifname=st$number,gro=1,mac=52:54:00:00:07:0$number vec1:transport=tap,ifname=hb$number,gro=1,mac=52:54:00:00:08:0$number \
+    vec0:transport=tap,ifname=st$number,gro=1,mac=52:54:00:00:07:0$number vec1:transport=tap,ifname=$1,gro=1,mac=52:54:00:00:08:0$number \
     vec2:transport=tap,ifname=lab$number,gro=1,mac=52:54:00:00:09:0$number"
-  await 300 host_run "$1" 'systemctl is-active multi-user.target' || broken "$1 does not boot: $(tail "$share/$1.console")"
+  succeeds_within 300 quietly_on "$1" 'systemctl is-active multi-user.target' || broken "$1 does not boot: $(tail "$share/$1.console")"
 }
 
 # The other end is uml-shell.
-host_run() {
+quietly_on() {
   local answer
-  "$debian" up stor 2>/dev/null && ! host_was_reset "$1" || return 255
+  [ "$1" != stor ] || { in_container "$@"; return; }
+  is_up stor && ! was_reset "$1" || return 255
   # shellcheck disable=SC2016 # the inner shell expands them
   answer=$(timeout "$patience" nsenter --net --target "$(container_init stor)" \
     bash -c 'exec 3<>"/dev/tcp/$0/7000" && printf "%s\0" "$1" >&3 && cat <&3' "10.9.${1#kvm}.2" "$2") && [ -n "$answer" ] || return 255
@@ -48,25 +49,24 @@ host_run() {
   return "${answer%%$'\n'*}"
 }
 
-host_was_reset() { grep -qs 'Software Watchdog Timer expired' "$share/$1.console"; }
-host_power_off() { on stor "systemctl -q stop $1" >/dev/null; }
-host_end() { :; } # it ends with stor
+was_reset() { grep -qs 'Software Watchdog Timer expired' "$share/$1.console"; }
+cut_power() { note "$1 loses its power"; try_on stor "systemctl -q stop $1" >/dev/null; }
 
 # --- Leasehold
 
 set_up_leasehold() {
   set_up_host kvm1 "$setup_options"
-  must kvm1 'leasehold key export >/mnt/share/key'
+  on kvm1 'leasehold key export >/mnt/share/key'
   set_up_host kvm2 '--key-file /mnt/share/key'
 }
-set_up_host() { must "$1" "leasehold setup --yes $2 $store"; } # HOST OPTIONS
+set_up_host() { on "$1" "leasehold setup --yes $2 $store"; } # HOST OPTIONS
 
 # --- Logical volumes
 
 # create_volumes DEVICE: makes the volume group "vg" with the lease device. No host activates its volumes by itself.
 create_volumes() {
-  must kvm1 "vgcreate --setautoactivation n vg $1; lvcreate -L 64M -n leases vg"
-  must kvm2 'lvchange -ay vg/leases'
+  on kvm1 "vgcreate --setautoactivation n vg $1; lvcreate -L 64M -n leases vg"
+  on kvm2 'lvchange -ay vg/leases'
 }
 
 # The first extent begins at 1 MiB, and the volumes follow each other: the leases, then web.
@@ -75,7 +75,7 @@ web_offset_mib=65
 disk_create() {
   local host=kvm1
   [ "$1" = web ] || host=kvm2
-  must $host "lvcreate -L 16M -n $1 vg; dd if=/mnt/share/empty.raw of=/dev/vg/$1 bs=512 count=1 conv=fsync"
+  on $host "lvcreate -L 16M -n $1 vg; dd if=/mnt/share/empty.raw of=/dev/vg/$1 bs=512 count=1 conv=fsync"
 }
 disk_xml() { block_disk_xml "/dev/vg/$1"; }
 

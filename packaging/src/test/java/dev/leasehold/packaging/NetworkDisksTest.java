@@ -28,7 +28,7 @@ class NetworkDisksTest {
     Path lab = Files.createDirectories(packages.resolveSibling("lab"));
     String script = Tool.SOURCES.resolve("testing/lab/storage.sh").toString();
 
-    Tool.Result play = Tool.run("env", "LAB=" + lab, script, "nbd", packages.toString());
+    Tool.Result play = Tool.run("env", "LAB=" + lab, "PACKAGES=" + packages, script, "nbd");
 
     assertThat(play.code()).as(play.out()).isZero();
   }

@@ -1,17 +1,28 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154,SC2034 # the files of month.sh share their variables
-# The phases of month.sh. Each begins and ends with a healthy site, so they can be played in any order.
+# The scenes of month.sh. Each begins and ends with a healthy site, so they can be played in any order.
 # The guests web, db and shop have HA. wiki has none, and door is a local guest of kvm1; both have autostart.
 
-guests=()
-setup='leasehold setup --yes --local /var/lib/libvirt/images /srv/shared/leases'
+record() { echo "$EPOCHREALTIME $scene $*" >>"$records/diary"; }
+judge() { python3 "$here/month/judge.py" "$records" $io_timeout; }
+
+set_up() {
+  prepare_lab
+  play set-up new-guests
+}
+
+before_scene() { record begin; }
+
+# A problem has a grace of 10 s, and the next host repeats a message after 20 s.
+after_scene() {
+  await_health
+  [ $scene = set-up ] || sleep 30
+}
+
+after_last_scene() { scene=messages began=$SECONDS; judge || exit 1; end_scene holds; scene=''; }
+after_breakdown() { snapshot broken; [ ! -e "$records/diary" ] || judge; }
 
 # --- The month
-
-join() { # HOST
-  quietly_on kvm1 leasehold key export | "$debian" in $1 leasehold key import >/dev/null || broken "$1 gets no key"
-  on $1 "$setup"
-}
 
 # Silence proves something only if a message of that host would arrive.
 test_notify() {
@@ -19,16 +30,14 @@ test_notify() {
   grep -q "^[0-9.]*|$1|" "$records/test-messages" || broken "the test message of $1 has not arrived"
 }
 
-phase_set_up() {
+scene_set_up() {
   install -m 666 /dev/null "$records/test-messages"
   at_once install_host "${hosts[@]}"
-  on kvm1 "$setup"
-  join kvm2
-  join kvm3
+  form_cluster
   at_once test_notify "${hosts[@]}"
 }
 
-phase_new_guests() {
+scene_new_guests() {
   on kvm1 'new-guest door /var/lib/libvirt/images; virsh autostart door; systemctl enable --now watch-door; virsh start door'
   on kvm1 'new-guest wiki; virsh autostart wiki; virsh start wiki'
   on kvm2 'new-guest web; virsh start web; new-guest db; virsh start db'
@@ -39,7 +48,7 @@ phase_new_guests() {
 }
 
 # The second host stays away for longer than its leases would last, as a real server does.
-phase_reboots() {
+scene_reboots() {
   shut_down kvm1 reboot
   power_on kvm1
   await_health
@@ -51,7 +60,7 @@ phase_reboots() {
 # A drain leaves the local guest running, and then exits with 1 because the host is not empty.
 drain() { on $1 "leasehold drain --yes || [ \"\$(virsh list --name | xargs)\" = door ]"; }
 
-phase_patch_day() {
+scene_patch_day() {
   local host
   for host in "${hosts[@]}"; do
     drain $host
@@ -64,7 +73,7 @@ phase_patch_day() {
   done
 }
 
-phase_new_host() {
+scene_new_host() {
   install_host kvm4
   join kvm4
   test_notify kvm4
@@ -79,7 +88,7 @@ phase_new_host() {
 }
 
 # The hosts go off one after the other, and come back in the same order. So the first one is alone for a while.
-phase_site_off() {
+scene_site_off() {
   local host
   for host in "${hosts[@]}"; do shut_down $host poweroff; done
   sleep 10
@@ -98,19 +107,34 @@ begin_fault() { # SUBJECT...
   record fault "$@"
 }
 
-# The run goes on if a message is missing, and leaves the verdict to the judge.
-await_message() { # PATTERN, for LEVEL|ABOUT|TEXT
-  local end=$((SECONDS + 50)) since
-  since=$(awk '$3 == "fault" { time = $1 } END { print time }' "$records/diary")
-  until awk -F '|' -v since=$since '$1 > since' "$records/messages" | cut -d '|' -f 3- | grep -Eq "$1" || [ $SECONDS -ge $end ]; do sleep 1; done
+# The fault has its full effect now.
+in_the_middle() {
+  local host=${hosts[2]}
+  snapshot $scene
+  [ -n "${HOLD-}" ] || return 0
+  KEEP=1
+  on $host 'useradd -m -G sudo admin; echo admin:admin | chpasswd'
+  setsid "$debian" forward $host 9090 127.0.0.1:9090 >"$records/forward" 2>&1 </dev/null 8>&- 3>&- &
+  note "The lab stays in this fault. Cockpit of $host is at http://127.0.0.1:9090/leasehold, for admin with the password admin."
+  echo "The page's JSON: $0 in $host 'echo page | nc -U /run/sanlock/status.sock'; the end of the lab: $0 end"
+  exit 0
 }
+
+has_message() { # PATTERN, for LEVEL|ABOUT|TEXT: since the last fault
+  local since
+  since=$(awk '$3 == "fault" { time = $1 } END { print time }' "$records/diary")
+  awk -F '|' -v since=$since '$1 > since' "$records/messages" | cut -d '|' -f 3- | grep -Eq "$1"
+}
+
+# The run goes on if a message is missing, and leaves the verdict to the judge.
+await_message() { eventually 50 has_message "$1" || true; } # PATTERN
 
 end_fault() { # ABOUT
   await_health
   await_message "^ok[|]$1[|]"
 }
 
-phase_power_cut() {
+scene_power_cut() {
   place web kvm2
   place db kvm2
   begin_fault kvm2
@@ -119,13 +143,13 @@ phase_power_cut() {
   in_the_middle
   await_writes web db
   sleep 20 # The message of the failover must not wait for the host.
-  snapshot $phase-over
+  snapshot $scene-over
   record repair
   power_on kvm2
   end_fault 'host kvm2'
 }
 
-phase_crash() {
+scene_crash() {
   begin_fault shop
   on "$(host_of shop)" 'kill -SEGV $(cat /run/libvirt/qemu/shop.pid)'
   await_writes shop
@@ -135,7 +159,7 @@ phase_crash() {
 }
 
 # The watchdog resets the host if a write of its guest still hangs.
-phase_storage_cable() {
+scene_storage_cable() {
   place web kvm2
   place db ${hosts[2]}
   begin_fault kvm2
@@ -150,7 +174,7 @@ phase_storage_cable() {
 }
 
 # The NAS is away for longer than the leases would last without promises.
-phase_nas_reboot() {
+scene_nas_reboot() {
   local host
   begin_fault "${hosts[@]}"
   for host in "${hosts[@]}"; do set_storage $host hang; done
@@ -162,7 +186,7 @@ phase_nas_reboot() {
 }
 
 # door starts with its host. wiki stays down until the administrator starts it.
-phase_no_ha() {
+scene_no_ha() {
   local guest
   for guest in web db shop; do [ "$(host_of $guest)" != kvm1 ] || place $guest kvm2; done
   place wiki kvm1
@@ -175,7 +199,7 @@ phase_no_ha() {
   power_on kvm1
   await_writes door
   await_message '^ok[|]host kvm1[|]'
-  snapshot $phase-over
+  snapshot $scene-over
   on kvm1 'virsh autostart wiki; leasehold start wiki'
   end_fault 'host kvm1'
 }
