@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Order;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @NeedsRoot
 @Order(2) // This class takes long, so it begins early.
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class NetworkDisksTest {
   @Test
   void theDiskHasOnlyTheWritesOfItsHolders() throws Exception {

@@ -8,9 +8,9 @@ import java.lang.annotation.Target;
 import org.junit.jupiter.api.condition.EnabledIf;
 
 /**
- * Marks a test or a class of tests that needs nothing but a JDK, and would take the README's test
- * command beyond its twelve minutes. It runs with {@code -Dslow}, which {@code .ci/run} always
- * gives, and when {@code -Dtest} names it.
+ * Keeps a test or a class of tests out of a plain {@code ./mvnw verify}, because it runs whole
+ * programs, waits for real timeouts, or computes for many seconds. It runs with {@code -Dslow},
+ * which {@code .ci/run} always gives, and when {@code -Dtest} names it.
  */
 @Target({ElementType.TYPE, ElementType.METHOD})
 @Retention(RetentionPolicy.RUNTIME)
