@@ -22,6 +22,7 @@ import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.Headline;
 import dev.leasehold.report.status.LeaseQuery;
 import dev.leasehold.report.status.LeaseRow;
+import dev.leasehold.report.status.MonitorLine;
 import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.storage.Reason;
 import java.nio.file.Files;
@@ -105,17 +106,7 @@ public final class StatusCommand extends Subcommand {
       // A View scans the records of runs. Any user can make that scan fail, and so hide an alarm.
       Reports reports = Reports.forStatus(directory);
       StatusDocument report = reports.ask(Detail.VERDICT, LeaseQuery.NOTHING).report();
-      Headline headline = report.verdict();
-      String action =
-          report.incidents().stream()
-              .filter(it -> it.ended().isEmpty())
-              .limit(1)
-              .flatMap(it -> it.action().stream())
-              .filter(it -> !headline.line().contains(it))
-              .map("; "::concat)
-              .findFirst()
-              .orElse("");
-      return printForMonitor(terminal, headline.level(), headline.line() + action);
+      return print(terminal, MonitorLine.of(report));
     }
     Detail detail = all || json ? Detail.ALL_LEASES : Detail.STATUS;
     View view = View.of(Reports.forStatus(directory), detail, LeaseQuery.NOTHING, terminal);
@@ -160,10 +151,9 @@ public final class StatusCommand extends Subcommand {
     }
   }
 
-  /** Prints one line in the format of Nagios. */
-  private static int printForMonitor(Terminal terminal, Headline.Level level, String line) {
-    terminal.print("LEASEHOLD " + level.forMonitor() + " - " + line + "\n");
-    return level.number();
+  private static int print(Terminal terminal, MonitorLine line) {
+    terminal.print(line.text() + "\n");
+    return line.exitCode();
   }
 
   /** Whether a command line is that of a monitoring system. */
@@ -186,8 +176,8 @@ public final class StatusCommand extends Subcommand {
   }
 
   private static int notKnown(Terminal terminal, String why) {
-    return printForMonitor(
-        terminal, Headline.Level.UNKNOWN, "NOT KNOWN: " + ProblemText.oneLine(why));
+    return print(
+        terminal, MonitorLine.of(Headline.Level.UNKNOWN, "NOT KNOWN: " + ProblemText.oneLine(why)));
   }
 
   /**
