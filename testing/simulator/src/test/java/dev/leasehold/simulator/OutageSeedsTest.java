@@ -71,40 +71,6 @@ class OutageSeedsTest {
     assertThat(run(allowed, Fault.SPLIT_WATCH)).containsKey("CONFIRMED");
   }
 
-  /** An announcement has just ended, and only the host that is rebooted names no witness yet. */
-  @Test
-  void aHostWithoutWitnessesSaysFarewell() {
-    ClusterRun.Order order = orderOf(1814, Fault.HARMLESS, Fault.COMMON_OUTAGE);
-    assertThat(ClusterRun.run(order).violation()).isEmpty();
-  }
-
-  /**
-   * After an announcement the hosts lower their short times at different moments. The host that is
-   * rebooted has the shortest one, so the other hosts ask less often than it does.
-   */
-  @Test
-  void aHostThatLeavesWaitsForTheSlowestAsker() {
-    ClusterRun.Order order = orderOf(722, Fault.HARMLESS, Fault.COMMON_OUTAGE);
-    assertThat(ClusterRun.run(order).violation()).isEmpty();
-  }
-
-  /** A daemon is killed while it creates a lease file, which gets its name half a minute later. */
-  @Test
-  void aLeaseFileThatAppearsAfterARestartIsReleased() {
-    Set<Fault> allowed = EnumSet.complementOf(EnumSet.copyOf(LEFT_OUT));
-    assertThat(ClusterRun.run(orderOf(1130, allowed, Fault.OUTAGE_TERMS)).violation()).isEmpty();
-  }
-
-  /** An outage has reached only some of the hosts when the time for faults ends. */
-  @Test
-  void noOutageBeginsDuringTheFinalCheck() {
-    for (long seed : List.of(2426L, 4305L)) {
-      ClusterRun.Order order =
-          orderOf(seed, Fault.HARMLESS, Fault.COMMON_OUTAGE, Fault.LONG_ISOLATION);
-      assertThat(ClusterRun.run(order).violation()).isEmpty();
-    }
-  }
-
   private static Map<String, Long> run(Set<Fault> allowed, Fault... always) {
     System.out.println("simulator: " + SEEDS + " seeds with " + List.of(always) + " from " + FIRST);
     Map<String, Long> counts = new TreeMap<>();

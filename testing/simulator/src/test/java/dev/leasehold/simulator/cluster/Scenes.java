@@ -6,6 +6,7 @@ import dev.leasehold.simulator.disk.SimFile;
 import dev.leasehold.simulator.failover.FailoverRun;
 import dev.leasehold.simulator.host.SimProcess;
 import dev.leasehold.simulator.kernel.Invariant;
+import dev.leasehold.simulator.node.Node;
 import dev.leasehold.simulator.node.WantedLease;
 import dev.leasehold.simulator.stores.Site;
 import java.util.Map;
@@ -217,6 +218,31 @@ public enum Scenes {
         return stage
             .violation()
             .or(() -> first.alive() || stage.holds(second) ? Optional.empty() : NOBODY);
+      }
+    }
+  },
+  /**
+   * A daemon is killed while it creates a lease file. The file may get its name later, with that
+   * host as its owner, so the next daemon must release it.
+   */
+  LATE_LEASE_FILE {
+    @Override
+    Optional<String> play(long seed) {
+      try (Stage stage = new Stage(seed, false, Map.of(), 10, 10)) {
+        WantedLease created = new WantedLease(Stage.DISK, false, true);
+        stage.world().disk().remove(Node.DIRECTORY + "/" + Stage.DISK);
+        stage.host(1).powerOn();
+        stage.host(2).powerOn();
+        stage.pass(45);
+        stage.host(1).losePath(DiskFaults.Outage.WRITES_HANG, Stage.SECOND);
+        SimProcess first = stage.guest(1, created);
+        stage.pass(1);
+        first.end();
+        stage.host(1).killDaemon(Stage.SECOND);
+        stage.pass(60);
+        SimProcess second = stage.guest(2, created);
+        stage.pass(60);
+        return stage.violation().or(() -> stage.holds(second) ? Optional.empty() : NOBODY);
       }
     }
   },
@@ -560,7 +586,7 @@ public enum Scenes {
   FAILOVER {
     @Override
     Optional<String> play(long seed) {
-      return FailoverRun.play(seed, false).violation();
+      return FailoverRun.violationIn(seed);
     }
   };
 

@@ -63,6 +63,7 @@ class DrainFaultsTest {
         step.equals(WRITTEN) ? drain + "; " + fault : "at %s %s\n%s".formatted(step, fault, drain);
     Scenario.Result result =
         Scenario.play(SCENARIO.formatted(isCold ? "unmigratable" : "", commands, wait) + then);
+    result.knownFailures().forEach((it, details) -> System.out.println(it.mark() + ": " + details));
     assertThat(result.violation()).as(result.text()).isEmpty();
     assertThat(result.text()).doesNotContain("never reached", "does not run");
     return result.text();

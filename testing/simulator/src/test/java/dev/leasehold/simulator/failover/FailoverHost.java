@@ -70,6 +70,8 @@ final class FailoverHost {
     START_DELAY,
     /** Each read of a guest's record takes longer than a line of a scenario. */
     SLOW_READS,
+    /** Each access to the records hangs, while the host still renews its lease. */
+    HANGING_RECORDS,
     /**
      * For a second after another host has replaced a guest's record, a read returns the old one.
      */

@@ -11,9 +11,7 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.kernel.Dice;
-import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.kernel.Scheduler;
-import dev.leasehold.simulator.kernel.Trace;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -21,9 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.Predicate;
 
 /**
  * A {@link World} of two to four hosts that a seed drives. An administrator starts, stops,
@@ -42,12 +38,6 @@ public final class FailoverRun implements World.Driver {
   private static final long SECOND = World.SECOND;
   private static final int BUSY_SECONDS = 400;
 
-  /** Within this time every host has booted and joined, and has tried each lost guest again. */
-  private static final int RECOVERY_SECONDS = 1200;
-
-  /** Within this further time all messages are sent. A problem that has flapped ends only late. */
-  private static final int MESSAGE_SECONDS = 900;
-
   /** On slow storage, guests must run within so many io timeouts. */
   private static final int SLOW_TIMEOUTS = 300;
 
@@ -62,6 +52,7 @@ public final class FailoverRun implements World.Driver {
   private final boolean definesFirst;
   private final boolean hasRules;
   private final World world;
+  private final EndCheck end;
   private final Scheduler scheduler;
   private final List<FailoverHost> hosts;
   private final List<Vm> guests;
@@ -71,16 +62,6 @@ public final class FailoverRun implements World.Driver {
   private double ambushChance;
 
   private boolean isRecovering;
-
-  /**
-   * What became of one seed.
-   *
-   * @param violation the invariant that did not hold, a colon, and the details
-   * @param counts how often each kind of event has happened
-   * @param timeline what has happened, if it was recorded
-   */
-  public record Result(
-      Optional<String> violation, Map<String, Integer> counts, List<Trace.Line> timeline) {}
 
   private FailoverRun(long seed, boolean isRecorded) {
     this.dice = Dice.named(seed, "failover");
@@ -95,23 +76,25 @@ public final class FailoverRun implements World.Driver {
     dice.skip(1);
     this.world =
         new World(seed, isRecorded, new World.Settings(timing, POLL, restarts, false), this);
+    this.end = new EndCheck(world);
     this.commands = world.commands();
     this.scheduler = world.scheduler();
     this.hosts = world.hosts();
     this.guests = world.guests();
   }
 
-  /** Plays one seed. */
-  public static Result play(long seed, boolean isRecorded) {
+  /** Plays a seed, and returns the invariant that did not hold. */
+  public static Optional<String> violationIn(long seed) {
+    return play(seed, false).violation();
+  }
+
+  static SeedResult play(long seed, boolean isRecorded) {
     FailoverRun run = new FailoverRun(seed, isRecorded);
     try (World world = run.world) {
       run.setUp();
       run.suffer();
       run.recover();
-      return new Result(
-          world.violation(),
-          new TreeMap<>(world.counts()),
-          List.copyOf(world.scheduler().trace().lines()));
+      return SeedResult.of(world);
     }
   }
 
@@ -222,15 +205,9 @@ public final class FailoverRun implements World.Driver {
     }
     dice.pick(guests).running().ifPresent(qemu -> qemu.end(End.CRASHED));
     world.awaitProgress(
-        limit, guest -> guest.isDown() && hasRoom(guest, host -> host.daemon().isPresent()));
+        limit, guest -> guest.isDown() && end.hasRoom(guest, host -> host.daemon().isPresent()));
     victim.traits().remove(FailoverHost.Trait.STAYS_OFF);
     victim.boot();
-  }
-
-  private boolean hasRoom(Vm guest, Predicate<FailoverHost> counts) {
-    return hosts.stream()
-        .filter(counts.and(host -> world.rules().allows(guest, host)))
-        .anyMatch(host -> host.room() >= definitions.get(guest).memory());
   }
 
   private void suffer() {
@@ -516,65 +493,7 @@ public final class FailoverRun implements World.Driver {
     }
     // A guest that is started wrongly would be started within this time.
     pass((int) timing.hostDead(0).toSeconds() + 100);
-    for (int second = 0;
-        second < RECOVERY_SECONDS + (isSlow ? SLOW_TIMEOUTS * timing.ioTimeout() : 0)
-            && (missing().isPresent()
-                || unfulfilled().isPresent()
-                || guests.stream().anyMatch(it -> it.hostWithLeftover().isPresent()));
-        second += 20) {
-      pass(20);
-    }
-    unfulfilled()
-        .ifPresent(guest ->
-            scheduler.fail(
-                Invariant.UNFULFILLED,
-                "%s of %s has no alarm: %s"
-                    .formatted(guest.wishes(), guest, guest.stored().map(SharedRecords::brief))));
-    missing().ifPresent(guest -> scheduler.fail(Invariant.STAYS_DOWN, guest.describe()));
-    for (int second = 0;
-        second < MESSAGE_SECONDS + (isSlow ? SLOW_TIMEOUTS * timing.ioTimeout() : 0)
-            && untold().isPresent();
-        second += 20) {
-      pass(20);
-    }
-    untold().ifPresent(what -> scheduler.fail(Invariant.UNTOLD, "no message tells of " + what));
-    for (Vm guest : guests) {
-      guest
-          .hostWithLeftover()
-          .ifPresent(host -> scheduler.fail(Invariant.LEFTOVER, guest + " is defined on " + host));
-      world.count(
-          guest.isDown()
-              ? "end: down, " + excuse(guest).orElse("with an alarm")
-              : "end: as it should be");
-    }
-  }
-
-  private Optional<String> untold() {
-    return world.messages().untold(guest -> guest.isDown() && guest.excuse().isEmpty());
-  }
-
-  private Optional<Vm> unfulfilled() {
-    return guests.stream().filter(it -> it.wishes().isSilentlyUnfulfilled()).findFirst();
-  }
-
-  private Optional<Vm> missing() {
-    return guests.stream()
-        .filter(guest -> guest.isDown() && !guest.awaitsPerson() && excuse(guest).isEmpty())
-        .findFirst();
-  }
-
-  private Optional<String> excuse(Vm guest) {
-    // Without a watchdog, only the guest's own host knows that the guest has ended.
-    if (guest
-            .lastRun()
-            .map(Qemu::host)
-            .filter(it -> !it.hasWatchdog() && !world.rules().allows(guest, it))
-            .isPresent()
-        && guest.stored().filter(it -> it.run().end() == End.NONE).isPresent()) {
-      return Optional.of("forbidden on its host, which has no watchdog");
-    }
-    boolean hasRoom = hasRoom(guest, host -> !host.isPermanentlyDead());
-    return guest.excuse().or(() -> hasRoom ? Optional.empty() : Optional.of("no room"));
+    end.settle(isSlow ? SLOW_TIMEOUTS * timing.ioTimeout() : 0);
   }
 
   private void pass(int seconds) {

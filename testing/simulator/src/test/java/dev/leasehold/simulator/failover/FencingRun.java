@@ -7,10 +7,8 @@ import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.failover.FailoverHost.Trait;
 import dev.leasehold.simulator.kernel.Dice;
 import dev.leasehold.simulator.kernel.Invariant;
-import dev.leasehold.simulator.kernel.Trace;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -45,9 +43,6 @@ public final class FencingRun implements World.Driver {
     SWITCH_REBOOTS
   }
 
-  /** What has become of a run. */
-  record Result(Optional<String> violation, Map<String, Integer> counts, List<Trace.Line> lines) {}
-
   private final Dice dice;
   private final World world;
 
@@ -68,7 +63,7 @@ public final class FencingRun implements World.Driver {
     return play(seed, false).violation();
   }
 
-  static Result play(long seed, boolean isRecorded) {
+  static SeedResult play(long seed, boolean isRecorded) {
     FencingRun run = new FencingRun(seed, isRecorded);
     try (World world = run.world) {
       run.setUp();
@@ -77,7 +72,7 @@ public final class FencingRun implements World.Driver {
         run.pass(run.dice.chance(0.3) ? 0 : 70, 90);
       }
       run.cutPower();
-      return new Result(world.violation(), world.counts(), world.scheduler().trace().lines());
+      return SeedResult.of(world);
     }
   }
 

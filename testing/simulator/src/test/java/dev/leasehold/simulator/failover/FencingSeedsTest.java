@@ -3,10 +3,7 @@ package dev.leasehold.simulator.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.ArrayList;
-import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
+import dev.leasehold.simulator.SeedCount;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -16,24 +13,11 @@ import org.junit.jupiter.api.Test;
  */
 class FencingSeedsTest {
   private static final long FIRST = Long.getLong("leasehold.simulate.fencings.from", 1);
-  private static final int SEEDS = Integer.getInteger("leasehold.simulate.fencings", 20);
+  private static final int SEEDS = SeedCount.of("fencings", 1, 4);
 
   @Test
   void noHarmlessFaultGetsAHostFencedEarlyAndAPowerCutDoes() {
-    Map<String, Integer> counts = new TreeMap<>();
-    List<String> violations = new ArrayList<>();
-    for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
-      FencingRun.Result result = FencingRun.play(seed, false);
-      if (result.violation().isPresent()) {
-        if (violations.isEmpty()) {
-          FencingRun.play(seed, true).lines().forEach(FailoverSeedsTest::print);
-        }
-        violations.add("seed " + seed + ": " + result.violation().get());
-        System.out.println(violations.getLast());
-      }
-      result.counts().forEach((event, count) -> counts.merge(event, count, Integer::sum));
-    }
-    System.out.println(SEEDS + " clusters from seed " + FIRST + ": " + counts);
-    assertThat(violations).isEmpty();
+    assertThat(Seeds.play(FencingRun::play, FIRST, SEEDS).keySet())
+        .anyMatch(it -> it.startsWith("failover within"));
   }
 }

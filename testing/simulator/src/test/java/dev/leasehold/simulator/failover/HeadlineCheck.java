@@ -6,16 +6,18 @@ import dev.leasehold.lease.Timing;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.status.Headline;
 import dev.leasehold.report.status.Incidents;
-import dev.leasehold.report.verdict.LeaseUsage;
+import dev.leasehold.report.status.MonitorLine;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.simulator.kernel.Invariant;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
- * Checks the headline of one daemon. The invariant {@code false-green} says that it is not green
- * while a guest that should run has not written for longer than {@link #limit}. The incident of
- * which it tells must pass the {@link MessageCheck}.
+ * Checks the headline of one daemon. The invariant {@code false-green} says that {@code status
+ * --monitor} does not say OK while a guest that should run has not written for longer than {@link
+ * #limit}. The incident of which the headline tells must pass the {@link MessageCheck}.
  */
 final class HeadlineCheck {
   private static final long STANDSTILL = 12 * World.SECOND;
@@ -50,8 +52,13 @@ final class HeadlineCheck {
     return Timing.maxPause(timing.ioTimeout()).plus(timing.io().multipliedBy(2)).plusSeconds(10);
   }
 
-  /** Checks the headline that follows from the results of a poll. */
-  void check(LeaseUsage usage, List<Problem> problems, Report report) {
+  /**
+   * Checks the results of a poll.
+   *
+   * @param problems those of this host, and those that other hosts have published
+   * @param status makes this host's answer to {@code status}, which is costly
+   */
+  void check(List<Problem> problems, Report report, Supplier<StatusDocument> status) {
     long now = world.scheduler().now();
     if (now - checkedAt > STANDSTILL
         || (daemon.watch().isUnavailable() && daemon.watch().member().isPresent())) {
@@ -79,22 +86,28 @@ final class HeadlineCheck {
                     && isKnowable(it)
                     && !seemsAlive(it))
             .findFirst();
-    if (overdue.isEmpty()) {
+    overdue.ifPresent(guest -> requireNotOk(status.get(), report, guest));
+  }
+
+  private void requireNotOk(StatusDocument status, Report report, Vm overdue) {
+    world.count("headline while a guest is down");
+    MonitorLine line = MonitorLine.of(status);
+    if (line.exitCode() != 0 && !line.text().startsWith("LEASEHOLD OK")) {
       return;
     }
-    Headline headline = Headline.of(usage, problems, Optional.of(report));
-    world.count("headline while a guest is down");
-    if (headline.level() == Headline.Level.OK) {
-      world
-          .scheduler()
-          .fail(
-              Invariant.FALSE_GREEN,
-              "%s says \"%s\", but %s has not written for %d s"
-                  .formatted(
-                      daemon.host(),
-                      headline.line(),
-                      overdue.get(),
-                      overdue.get().nanosWithoutWrite() / World.SECOND));
+    String details =
+        "%s says \"%s\" with the exit code %d, but %s has not written for %d s"
+            .formatted(
+                daemon.host(),
+                line.text(),
+                line.exitCode(),
+                overdue,
+                overdue.nanosWithoutWrite() / World.SECOND);
+    if (status.verdict().level() == Headline.Level.NOTICE
+        && report.host().covered().equals(Optional.of(false))) {
+      world.fail(KnownFailure.UNCONFIRMED_STATE, details);
+    } else {
+      world.scheduler().fail(Invariant.FALSE_GREEN, details);
     }
   }
 
@@ -107,7 +120,7 @@ final class HeadlineCheck {
     return outsideAt >= since
         && guest
             .lastRun()
-            .filter(it -> world.messages().hasOnlyLateRenewal(it.host(), since))
+            .filter(it -> world.messages().heartbeats().hasOnlyLateRenewal(it.host(), since))
             .isPresent();
   }
 

@@ -7,14 +7,12 @@ import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.PublishedAlarms.Message;
 import dev.leasehold.ha.record.PublishedAlarms.Restart;
 import dev.leasehold.lease.Member;
-import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.report.Report.Absence;
 import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.status.HostAbsent;
 import dev.leasehold.report.status.Incident;
 import dev.leasehold.report.status.Incidents;
 import dev.leasehold.simulator.kernel.Invariant;
-import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -22,11 +20,8 @@ import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableMap;
-import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -65,36 +60,24 @@ final class MessageCheck {
   /** When each run was first seen in its guest's record. */
   private final Map<Run, Long> recordedAt = new HashMap<>();
 
-  /** When each host was told that a renewal had succeeded. */
-  private final Map<FailoverHost, NavigableSet<Long>> renewals = new HashMap<>();
-
-  /**
-   * When each delta lease has changed on the disk. A renewal that has failed may land all the same.
-   */
-  private final Map<Member, NavigableMap<Long, Long>> heartbeats = new HashMap<>();
-
-  /** When each delta lease was first found to be released, or replaced by a later generation. */
-  private final Map<Member, Long> overwrittenAt = new HashMap<>();
-
+  private final Heartbeats heartbeats;
   private final Map<String, Messenger.Sent> lastOfIncident = new TreeMap<>();
   private final Map<Messenger.Sent, FailoverHost> senders = new IdentityHashMap<>();
   private final List<String> mail = new ArrayList<>();
 
   MessageCheck(World world) {
     this.world = world;
+    this.heartbeats = new Heartbeats(world);
   }
 
   // ---- the truth ----
 
-  void hasRenewed(FailoverHost host) {
-    renewalsOf(host).add(now());
+  Heartbeats heartbeats() {
+    return heartbeats;
   }
 
-  /**
-   * Reads the delta leases and the records, past all faults. Each poll of a daemon calls this
-   * first.
-   */
-  void readStorage() {
+  /** Reads the records, past all faults. Each poll of a daemon calls this first. */
+  void readRecords() {
     for (Run run : runs) {
       if (!recordedAt.containsKey(run)
           && run.qemu().runs()
@@ -102,38 +85,6 @@ final class MessageCheck {
         recordedAt.put(run, now());
       }
     }
-
-    for (FailoverHost host : world.hosts()) {
-      byte[] sector =
-          world.disk().find(world.store().lockspacePath()).orElseThrow().sector(host.hostId() - 1);
-      LeaderRecord lease = LeaderRecord.decode(MemorySegment.ofArray(sector), 0);
-      Member member = new Member(host.hostId(), lease.ownerGeneration());
-      NavigableMap<Long, Long> seen = heartbeatsOf(member);
-      overwrittenAt.putIfAbsent(new Member(host.hostId(), lease.ownerGeneration() - 1), now());
-      if (lease.isFree()) {
-        overwrittenAt.putIfAbsent(member, now());
-      } else if (!seen.containsValue(lease.timestamp())) {
-        seen.put(now(), lease.timestamp());
-      }
-    }
-  }
-
-  /**
-   * Whether a host's delta lease has changed since a time, although none of its renewals has
-   * succeeded.
-   */
-  boolean hasOnlyLateRenewal(FailoverHost host, long since) {
-    return renewalsOf(host).ceiling(since) == null && hasHeartbeat(host, since);
-  }
-
-  private boolean hasHeartbeat(FailoverHost host, long since) {
-    return heartbeats.entrySet().stream()
-        .anyMatch(
-            it -> it.getKey().hostId() == host.hostId() && it.getValue().ceilingKey(since) != null);
-  }
-
-  private NavigableMap<Long, Long> heartbeatsOf(Member member) {
-    return heartbeats.computeIfAbsent(member, _ -> new TreeMap<>());
   }
 
   void hasProcess(Qemu qemu) {
@@ -142,10 +93,6 @@ final class MessageCheck {
 
   void beginsToRun(Qemu qemu, Vm.Start how) {
     runs.add(new Run(qemu, how, now()));
-  }
-
-  private NavigableSet<Long> renewalsOf(FailoverHost host) {
-    return renewals.computeIfAbsent(host, _ -> new TreeSet<>());
   }
 
   private long now() {
@@ -168,18 +115,6 @@ final class MessageCheck {
   /** Converts a time by the clock of a host into that of the simulation. */
   private long timeOf(Instant shown, FailoverHost clock) {
     return now() - Duration.between(shown, clock.now()).toNanos();
-  }
-
-  /** Whether a host has been overdue with a renewal at any time since another time. */
-  private boolean hasMissedRenewal(FailoverHost host, long since) {
-    long next = now();
-    for (long at : renewalsOf(host).descendingSet()) {
-      if (next - at > 3 * io() || at < since) {
-        return next - at > 3 * io();
-      }
-      next = at;
-    }
-    return true;
   }
 
   private Stream<Run> runsOf(String guest) {
@@ -225,7 +160,8 @@ final class MessageCheck {
     } else if (incident instanceof Incident.GuestDown down) {
       require(
           steadyRun(down.guest(), lately())
-              .filter(it -> isRecorded(it) && !hasMissedRenewal(it.qemu().host(), lately()))
+              .filter(
+                  it -> isRecorded(it) && !heartbeats.hasMissedRenewal(it.qemu().host(), lately()))
               .isEmpty(),
           Invariant.FALSE_DOWN,
           speaker,
@@ -240,17 +176,17 @@ final class MessageCheck {
         said.member().generation() != 0
             && !host.daemon().flatMap(it -> it.watch().member()).equals(Optional.of(said.member()));
     require(
-        hasLeft || hasMissedRenewal(host, lately()),
+        hasLeft || heartbeats.hasMissedRenewal(host, lately()),
         Invariant.FALSE_ABSENCE,
         speaker,
         incident.summary());
-    said.lastHeartbeat()
-        .ifPresent(at ->
-            require(
-                isLastHeartbeat(timeOf(at, speaker), said.member(), lately(), speaker),
-                Invariant.FALSE_ABSENCE,
-                speaker,
-                said));
+    if (said.lastHeartbeat().isPresent()) {
+      long told = timeOf(said.lastHeartbeat().get(), speaker);
+      if (!heartbeats.isLast(told, said.member(), lately(), speaker)) {
+        failHeartbeat(
+            KnownFailure.HEARTBEAT_AFTER_A_GAP, speaker, said, told, said.member(), speaker);
+      }
+    }
     for (Guest guest : incident.guests()) {
       require(
           steadyRun(guest.name(), lately())
@@ -264,24 +200,29 @@ final class MessageCheck {
   }
 
   /**
-   * Whether a delta lease has changed about a time, and not again before another. An observer sees
-   * a heartbeat at its own next renewal. If it has missed renewals itself, it may have seen that
-   * heartbeat much later, or not at all. It also misses a heartbeat that a release or a join has
-   * overwritten between two of its renewals.
+   * Reports a wrong time of a member's last heartbeat.
+   *
+   * @param afterGap the failure if the observer has missed its own renewals about that time
    */
-  private boolean isLastHeartbeat(long told, Member member, long until, FailoverHost observer) {
-    long slack = 3 * io() + ROUNDING;
-    Long real = heartbeatsOf(member).floorKey(Math.max(until, told + ROUNDING));
-    if (real == null) {
-      return false;
+  private void failHeartbeat(
+      KnownFailure afterGap,
+      FailoverHost speaker,
+      Object statement,
+      long told,
+      Member member,
+      FailoverHost observer) {
+    String details =
+        "%s says: %s; that is a heartbeat at %d s, but the last one was at %s"
+            .formatted(
+                speaker,
+                statement,
+                told / World.SECOND,
+                heartbeats.last(member).map(it -> it / World.SECOND + " s").orElse("no time"));
+    if (heartbeats.isGapBetween(told, member, observer)) {
+      world.fail(afterGap, details);
+    } else {
+      world.scheduler().fail(afterGap.invariant(), details);
     }
-    Long lastLasting =
-        overwrittenAt.containsKey(member)
-            ? heartbeatsOf(member).floorKey(overwrittenAt.get(member) - 2 * io())
-            : null;
-    return Math.abs(told - real) <= slack
-        || (lastLasting != null && Math.abs(told - lastLasting) <= slack)
-        || hasMissedRenewal(observer, Math.min(told, real) - slack);
   }
 
   /** Checks each field of a message. */
@@ -294,9 +235,9 @@ final class MessageCheck {
     }
     for (FailoverHost host : world.hosts()) {
       if (message.text().startsWith(host + " is back")) {
-        boolean hasLanded = !host.equals(speaker) && hasHeartbeat(host, lately());
+        boolean hasLanded = !host.equals(speaker) && heartbeats.hasLanded(host, lately());
         require(
-            hasLanded || renewalsOf(host).ceiling(lately()) != null,
+            hasLanded || heartbeats.hasRenewedSince(host, lately()),
             Invariant.FALSE_END,
             speaker,
             message.text());
@@ -326,7 +267,7 @@ final class MessageCheck {
             .filter(it ->
                 it.since() <= at + ROUNDING
                     && (it.since() >= at - ROUNDING - (now() - lately())
-                        || hasMissedRenewal(host, it.since())))
+                        || heartbeats.hasMissedRenewal(host, it.since())))
             .reduce((_, later) -> later);
     require(real.isPresent(), Invariant.FALSE_RESTART, speaker, restart);
     if (real.isEmpty()) {
@@ -356,16 +297,13 @@ final class MessageCheck {
     }
     // A renewal that has hung may land after the restarting host's last read of the lockspace.
     long lastRead = at - 2 * io();
-    restart
-        .silence()
-        .map(it -> at - it.toNanos())
-        .ifPresent(told ->
-            require(
-                isLastHeartbeat(told, restart.lost(), at, host)
-                    || isLastHeartbeat(told, restart.lost(), lastRead, host),
-                Invariant.FALSE_RESTART,
-                speaker,
-                restart));
+    if (restart.silence().isPresent()) {
+      long told = at - restart.silence().get().toNanos();
+      if (!heartbeats.isLast(told, restart.lost(), lastRead, host)) {
+        failHeartbeat(
+            KnownFailure.SILENCE_AFTER_A_GAP, speaker, restart, told, restart.lost(), host);
+      }
+    }
     world.count("checked: a restart");
   }
 
@@ -380,12 +318,16 @@ final class MessageCheck {
     String line = "%s mails %s about %s: %s".formatted(sender, level, message.id(), message.text());
     sender.log(line);
     world.count("mail: " + level);
-    mail.add(
-        line.replaceAll("([0-9-]{10} )?\\d\\d:\\d\\d:\\d\\d", "TIME")
-            .replaceAll("\\d+ s\\b", "N s"));
+    mail.add(withoutTimes(line));
   }
 
-  /** Returns the messages since the last call, without the times, which depend on each I/O. */
+  /** Replaces the times in a text, because they depend on each I/O. */
+  static String withoutTimes(String text) {
+    return text.replaceAll("([0-9-]{10} )?\\d\\d:\\d\\d:\\d\\d", "TIME")
+        .replaceAll("\\d+ s\\b", "N s");
+  }
+
+  /** Returns the messages since the last call, without their times. */
   List<String> takeMail() {
     List<String> taken = List.copyOf(mail);
     mail.clear();
@@ -393,34 +335,69 @@ final class MessageCheck {
   }
 
   /**
+   * A fact of which no message tells.
+   *
+   * @param lost the member whose death is that fact, or has caused it
+   */
+  record Untold(String what, Optional<Member> lost) {}
+
+  /**
    * Says what the last messages leave untrue once all faults are over: a dead host has no open
-   * message, a guest that stays down has none, or a host or guest that is well still has one.
+   * message, no open message names a guest that stays down, or a host or guest that is well still
+   * has one.
    *
    * @param isAlarm whether a guest is down for a reason that the hosts can see
    */
-  Optional<String> untold(Predicate<Vm> isAlarm) {
+  List<Untold> untold(Predicate<Vm> isAlarm) {
+    List<Untold> untold = new ArrayList<>();
     for (FailoverHost host : world.hosts()) {
-      if (host.isPermanentlyDead() && !isOpen(Incidents.ofHost(host.toString()))) {
-        return Optional.of("the death of " + host);
+      String id = Incidents.ofHost(host.toString());
+      if (host.isPermanentlyDead() && !isOpen(id)) {
+        untold.add(
+            new Untold(
+                "the death of " + host,
+                Optional.ofNullable(host.selves().get((long) host.hostId()))));
       }
-      if (!host.isPermanentlyDead()
-          && awaitsEnd(Incidents.ofHost(host.toString()))
-          && world.guests().stream().noneMatch(Vm::isDown)) {
-        return Optional.of("the return of " + host);
+      if (!host.isPermanentlyDead() && awaitsEnd(id) && !isToldAsBackWithoutGuests(host)) {
+        untold.add(new Untold("the return of " + host, Optional.empty()));
       }
     }
     for (Vm guest : world.guests()) {
-      boolean isOpen = isOpen(Incidents.ofGuest(guest.toString()));
-      if (awaitsEnd(Incidents.ofGuest(guest.toString())) && guest.isRecordedAsRunning()) {
-        return Optional.of("the start of " + guest);
+      String id = Incidents.ofGuest(guest.toString());
+      if (awaitsEnd(id) && guest.isRecordedAsRunning()) {
+        untold.add(new Untold("the start of " + guest, Optional.empty()));
       }
-      if (!isOpen
+      if (!isOpen(id)
           && isAlarm.test(guest)
-          && guest.stored().filter(it -> isOpen(Incidents.ofHost(it.run().host()))).isEmpty()) {
-        return Optional.of("the downtime of " + guest);
+          && guest.stored().filter(it -> isToldWithHost(guest, it.run().host())).isEmpty()) {
+        untold.add(
+            new Untold("the downtime of " + guest, guest.stored().map(it -> it.run().member())));
       }
     }
-    return Optional.empty();
+    return untold;
+  }
+
+  /** Returns the absence of which the last message about a host tells. */
+  private Optional<HostAbsent> toldAbsence(String host) {
+    return Optional.ofNullable(lastOfIncident.get(Incidents.ofHost(host)))
+        .flatMap(Messenger.Sent::incident)
+        .filter(HostAbsent.class::isInstance)
+        .map(HostAbsent.class::cast);
+  }
+
+  private boolean isToldWithHost(Vm guest, String host) {
+    return toldAbsence(host).stream()
+        .flatMap(it -> it.guests().stream())
+        .anyMatch(it -> it.uuid().equals(Optional.of(guest.uuid())));
+  }
+
+  /** Such a message tells of a return, and stays open for as long as one of its guests is down. */
+  private boolean isToldAsBackWithoutGuests(FailoverHost host) {
+    return toldAbsence(host.toString())
+            .filter(it -> it.host().kind() == Absence.Kind.REJOINED)
+            .isPresent()
+        && world.guests().stream()
+            .anyMatch(it -> it.isDown() && isToldWithHost(it, host.toString()));
   }
 
   /** No host can know of a message whose sender has died for good before it was on the storage. */

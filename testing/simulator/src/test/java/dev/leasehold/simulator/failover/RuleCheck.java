@@ -17,9 +17,7 @@ import java.util.Optional;
  *   <li>{@code forbidden-host}: Leasehold starts no guest on a host, and migrates none to a host,
  *       that an "only" rule or a reservation forbids.
  *   <li>{@code not-as-forecast}: after the death of a host without further faults, each of its
- *       guests runs where {@code leasehold check} has said, or stays down as it has said. If that
- *       forecast breaks a rule, a guest of a group may go elsewhere, and so may the guests after
- *       it.
+ *       guests runs where {@code leasehold check} has said, or stays down as it has said.
  * </ul>
  */
 final class RuleCheck {
@@ -73,19 +71,11 @@ final class RuleCheck {
 
   /** Compares the guests of a dead host with the forecast from before its death. */
   void requireAsForecast(List<Placement.Choice> forecast) {
-    boolean breaksRule =
-        forecast.stream()
-            .flatMap(it -> it.best().stream())
-            .anyMatch(it -> it.fit().breach().isPresent());
-    boolean hasDiverged = false;
     for (Placement.Choice choice : forecast) {
       Vm guest = world.guest(choice.subject().uuid());
       Optional<String> found = guest.running().map(it -> it.host().toString());
       Optional<String> target = choice.target().map(GuestStore.Offer::host);
-      PlacementRules rules = world.records().policy(guest.uuid().toString()).rules();
-      boolean isInGroup = !rules.together().isEmpty() || !rules.apart().isEmpty();
-      hasDiverged |= breaksRule && isInGroup && !found.equals(target);
-      if (hasDiverged ? found.isEmpty() && target.isPresent() : !found.equals(target)) {
+      if (!found.equals(target)) {
         world
             .scheduler()
             .fail(

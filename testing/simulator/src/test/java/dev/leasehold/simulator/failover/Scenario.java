@@ -17,6 +17,7 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.report.status.MonitorLine;
 import dev.leasehold.simulator.disk.DiskFaults;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -79,10 +80,15 @@ public final class Scenario implements World.Driver {
    *
    * @param text the file as it would be with the log that the hosts have really written
    * @param violation the invariant of {@link Vm} that did not hold
+   * @param knownFailures the details of the first time of each
    * @param transitions each as {@code running -> stopped}
    */
   record Result(
-      String text, Optional<String> violation, Set<String> transitions, Set<GuestReason> reasons) {}
+      String text,
+      Optional<String> violation,
+      Map<KnownFailure, String> knownFailures,
+      Set<String> transitions,
+      Set<GuestReason> reasons) {}
 
   private Scenario(String text) {
     this.lines = text.lines().filter(line -> !line.startsWith(INDENT)).toList();
@@ -128,7 +134,7 @@ public final class Scenario implements World.Driver {
       StringBuilder played = new StringBuilder();
       for (String line : scenario.lines) {
         played.append(line).append('\n');
-        if (!line.isBlank() && !line.startsWith("#")) {
+        if (!line.isBlank() && !line.startsWith("#") && world.violation().isEmpty()) {
           scenario.playLine(line);
           scenario.heard.forEach(it -> played.append(INDENT).append(it).append('\n'));
           scenario.heard.clear();
@@ -138,7 +144,11 @@ public final class Scenario implements World.Driver {
         played.append(INDENT).append("never reached: " + scenario.ambushes.keySet()).append('\n');
       }
       return new Result(
-          played.toString(), world.violation(), scenario.transitions, scenario.reasons);
+          played.toString(),
+          world.violation(),
+          world.knownFailures(),
+          scenario.transitions,
+          scenario.reasons);
     }
   }
 
@@ -176,7 +186,8 @@ public final class Scenario implements World.Driver {
     List<String> tokens = List.of(line.split(" +"));
     List<String> rest = tokens.subList(1, tokens.size());
     switch (tokens.getFirst()) {
-      case "set" -> {}
+      case "set", "known-failure" -> {}
+      case "settle" -> settle();
       case "hosts" -> rest.forEach(name -> addHost(name, List.of()));
       case "host" -> addHost(rest.getFirst(), rest);
       case "guest" -> addGuest(rest);
@@ -194,6 +205,7 @@ public final class Scenario implements World.Driver {
       case "at" -> ambushes.put(rest.getFirst(), String.join(" ", rest.subList(1, rest.size())));
       case "forecast" -> forecast(host(rest.getFirst()));
       case "as-forecast" -> world.rules().requireAsForecast(forecast);
+      case "monitor" -> rest.forEach(name -> monitor(host(name)));
       case "mail" -> heard.addAll(world.messages().takeMail());
       case "exit-code" -> heard.add(exitCode());
       case "request-files" -> heard.add(commands.leftovers().toString());
@@ -336,6 +348,13 @@ public final class Scenario implements World.Driver {
     }
   }
 
+  private void monitor(FailoverHost host) {
+    MonitorLine line = MonitorLine.of(host.daemon().orElseThrow().controllers().status());
+    heard.add(
+        "%s exits with %d: %s"
+            .formatted(host, line.exitCode(), MessageCheck.withoutTimes(line.text())));
+  }
+
   private void forecast(FailoverHost host) {
     forecast = world.rules().forecast(host);
     for (Placement.Choice choice : forecast) {
@@ -351,6 +370,15 @@ public final class Scenario implements World.Driver {
   /** Waits until all guests run. The log is dropped, because its order depends on each I/O. */
   private void awaitGuests(long seconds) {
     world.awaitProgress(Duration.ofSeconds(seconds), guest -> guest.running().isEmpty());
+    heard.clear();
+  }
+
+  /** Checks the end of the file as that of a seed. A host that is off now stays off. */
+  private void settle() {
+    world.hosts().stream()
+        .filter(it -> it.daemon().isEmpty())
+        .forEach(FailoverHost::diePermanently);
+    new EndCheck(world).settle(0);
     heard.clear();
   }
 
@@ -453,6 +481,7 @@ public final class Scenario implements World.Driver {
       case "freezes" -> host.freeze(3600 * World.SECOND);
       case "freezes for 50 s" -> host.freeze(50 * World.SECOND);
       case "loses the storage" -> world.disk().takeDown(host.id(), DiskFaults.Outage.FAILS);
+      case "hangs in writes" -> world.disk().takeDown(host.id(), DiskFaults.Outage.WRITES_HANG);
       case "slows the storage down" -> world.faults().slowDown(2 * World.SECOND, 2 * World.SECOND);
       case "has the storage again" -> world.disk().bringUp(host.id());
       case "daemon restarts" -> host.daemon().orElseThrow().restartControllers(2 * World.SECOND);
@@ -473,6 +502,8 @@ public final class Scenario implements World.Driver {
       case "loses the key" -> host.traits().add(FailoverHost.Trait.NO_KEY);
       case "gets the key" -> host.traits().remove(FailoverHost.Trait.NO_KEY);
       case "reads records slowly" -> host.traits().add(FailoverHost.Trait.SLOW_READS);
+      case "hangs in the records" -> host.traits().add(FailoverHost.Trait.HANGING_RECORDS);
+      case "has the records again" -> host.traits().remove(FailoverHost.Trait.HANGING_RECORDS);
       case "hangs in removals" -> host.traits().add(FailoverHost.Trait.HANGING_REMOVALS);
       case "caches records" -> host.traits().add(FailoverHost.Trait.CACHED_READS);
       case "libvirt hangs" -> faults.get().add(SimLibvirt.Fault.HANGS);
@@ -485,6 +516,7 @@ public final class Scenario implements World.Driver {
       case "libvirt fails starts" -> faults.get().add(SimLibvirt.Fault.FAILS_STARTS);
       case "libvirt finds locked images" -> faults.get().add(SimLibvirt.Fault.LOCKED_IMAGES);
       case "libvirt delays starts" -> faults.get().add(SimLibvirt.Fault.DELAYS_STARTS);
+      case "libvirt delays starts late" -> faults.get().add(SimLibvirt.Fault.DELAYS_STARTS_LATE);
       case "libvirt is overloaded" -> faults.get().add(SimLibvirt.Fault.OVERLOADED);
       case "libvirt spoils status files" -> faults.get().add(SimLibvirt.Fault.SPOILS_STATUS);
       case "libvirt loses answers" -> faults.get().add(SimLibvirt.Fault.LOSES_ANSWERS);
@@ -568,7 +600,10 @@ public final class Scenario implements World.Driver {
     Optional<Vm> guest =
         operands.stream().filter(guests::containsKey).findFirst().map(it -> definition(it).guest());
     String subject = guest.map(it -> it.uuid().toString()).orElse(host.machine());
-    if (command.equals("fenced")) {
+    if (command.equals("fenced") && operands.contains("late")) {
+      Duration delay = Duration.ofSeconds(number(operands, "late").orElseThrow());
+      host.daemon().orElseThrow().fenceLate(host(operands.getFirst()), delay);
+    } else if (command.equals("fenced")) {
       host.daemon().orElseThrow().fence(host(operands.getFirst()));
     } else if (operands.contains("--reserve")) {
       records.change(

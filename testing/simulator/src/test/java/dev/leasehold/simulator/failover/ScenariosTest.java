@@ -55,7 +55,7 @@ class ScenariosTest {
       return result;
     } catch (RuntimeException e) {
       return new Scenario.Result(
-          "", Optional.of("the file cannot be played: " + e), Set.of(), Set.of());
+          "", Optional.of("the file cannot be played: " + e), Map.of(), Set.of(), Set.of());
     }
   }
 
@@ -68,7 +68,27 @@ class ScenariosTest {
                 () -> {
                   assertThat(it.getValue().violation()).as("%s", it.getKey()).isEmpty();
                   assertThat(it.getKey()).hasContent(it.getValue().text());
+                  assertThat(
+                          it.getValue().knownFailures().keySet().stream().map(KnownFailure::mark))
+                      .as(
+                          "%s must be marked with its known failures: %s",
+                          it.getKey(), it.getValue().knownFailures())
+                      .containsExactlyInAnyOrderElementsOf(marksIn(it.getValue().text()));
                 }));
+  }
+
+  private static List<String> marksIn(String scenario) {
+    return scenario.lines().filter(it -> it.startsWith("known-failure")).toList();
+  }
+
+  @Test
+  void someScenarioShowsEachKnownFailure() throws IOException {
+    assertThat(
+            played().values().stream()
+                .flatMap(it -> it.knownFailures().keySet().stream())
+                .distinct())
+        .as("the seeds tolerate these failures; delete those that are fixed")
+        .contains(KnownFailure.values());
   }
 
   @Test

@@ -40,7 +40,7 @@ final class Share {
   record Content(byte[] bytes, String stamp) {}
 
   private final World world;
-  private final Map<String, Long> changedAt = new TreeMap<>();
+  private final Map<String, Long> drainChangedAt = new TreeMap<>();
   private final SortedMap<String, Content> files = new TreeMap<>();
   private final List<Change> recent = new ArrayList<>();
   private final Map<UUID, Optional<RecordWithArchive>> newest = new HashMap<>();
@@ -201,19 +201,22 @@ final class Share {
     return Home.nameOf(record, policy(record.uuid().toString()));
   }
 
-  /** Whether a policy has been changed since a time. */
-  boolean hasChangedSince(String what, long time) {
-    return changedAt.getOrDefault(what, Long.MIN_VALUE) >= time;
+  /** Whether the drain of a machine has begun or ended since a time. */
+  boolean hasDrainChangedSince(String machine, long time) {
+    return drainChangedAt.getOrDefault(machine, Long.MIN_VALUE) >= time;
   }
 
   /** Changes a policy. */
   void change(String what, UnaryOperator<Policy> change) {
-    changedAt.put(what, world.scheduler().now());
+    boolean wasDrained = policy(what).drained();
     var _ =
         run(store -> {
           store.change(what, change);
           return true;
         });
+    if (policy(what).drained() != wasDrained) {
+      drainChangedAt.put(what, world.scheduler().now());
+    }
   }
 
   /** Returns the names of all files. */

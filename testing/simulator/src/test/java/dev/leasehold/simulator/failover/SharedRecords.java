@@ -155,6 +155,9 @@ final class SharedRecords implements GuestRecords {
     }
 
     private <T> T call(Supplier<T> effect) throws IOException {
+      while (host.traits().contains(FailoverHost.Trait.HANGING_RECORDS)) {
+        world.scheduler().waitUntil(world.scheduler().now() + World.SECOND);
+      }
       if (hasDaemonEnded.getAsBoolean()) {
         throw new IOException("the daemon has ended");
       }

@@ -2,7 +2,6 @@
 package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.fault.Problem;
-import dev.leasehold.console.HolderNames;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.Messenger;
 import dev.leasehold.daemon.events.ProblemRegistry;
@@ -10,14 +9,9 @@ import dev.leasehold.daemon.failover.ClusterOverview;
 import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.ha.control.GuestScheduler;
 import dev.leasehold.ha.ports.Ports;
-import dev.leasehold.report.LossReport;
 import dev.leasehold.report.Report;
-import dev.leasehold.report.hostdaemon.DaemonReport;
-import dev.leasehold.report.hostdaemon.DaemonSpace;
-import dev.leasehold.report.hostdaemon.DaemonWatchdog;
-import dev.leasehold.report.verdict.DaemonStanding;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.report.verdict.ProblemList;
-import dev.leasehold.report.verdict.StopOutcomes;
 import java.math.BigInteger;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
@@ -34,7 +28,6 @@ final class SimAlarms {
   private final World world;
   private final SimDaemon daemon;
   private final FailoverHost host;
-  private final Ports ports;
   private final EventLog events;
   private final ProblemRegistry registry;
   private final ClusterOverview overview;
@@ -51,7 +44,6 @@ final class SimAlarms {
     this.world = world;
     this.daemon = daemon;
     this.host = daemon.host();
-    this.ports = ports;
     this.overview = new ClusterOverview(daemon.manager(), ports, scheduler, Optional.empty());
     this.headline = daemon.headlineCheck();
     headline.controllersBegin();
@@ -100,62 +92,31 @@ final class SimAlarms {
     if (!isDue && !hasJustJoined) {
       return;
     }
-    world.messages().readStorage();
-    Report.Builder builder = new Report.Builder(host.toString());
-    world
-        .hosts()
-        .forEach(it ->
-            builder.addHost(
-                new Report.Host(
-                    it.hostId(), BigInteger.ONE, it.toString(), "", it.hasWatchdog(), 0, 0)));
-    registry.report(builder);
-    overview.report(builder);
-    Report raw = builder.build();
-    DaemonStanding standing = standing(raw);
-    List<Problem> found = ProblemList.merge(raw.problems(), standing.derived(host.now()));
-    // As in HostStatus, the headline also tells of the problems that other hosts have published.
-    headline.check(standing.usage(), ProblemList.merge(found, raw.problemsOfOthers()), raw);
+    world.messages().readRecords();
+    Report raw = report();
+    SimKnowledge known = new SimKnowledge(world, daemon, raw);
+    List<Problem> found = ProblemList.merge(raw.problems(), known.standing().derived(host.now()));
+    headline.check(ProblemList.merge(found, raw.problemsOfOthers()), raw, known::status);
     if (isDue) {
       dueAt = world.scheduler().now() + INTERVAL;
       events.poll(raw, found, it -> events.mayPersist(it) || overview.mayPersist(it, raw));
     }
   }
 
-  private DaemonStanding standing(Report raw) {
-    String path = world.store().lockspacePath();
-    List<DaemonSpace> spaces =
-        daemon.manager().lockspaces().all().stream()
-            .map(it -> DaemonSpace.of(it, ports.clock().monotonicSeconds()))
-            .toList();
-    DaemonWatchdog watchdog =
-        new DaemonWatchdog(
-            Optional.empty(),
-            true,
-            Optional.empty(),
-            0,
-            ports.daemon().fireTimeout(),
-            Optional.empty());
-    return DaemonStanding.of(
-        DaemonReport.of(host.toString(), watchdog, spaces, "", path, raw),
-        false,
-        path,
-        _ -> new HolderNames(),
-        openLosses(path),
-        new StopOutcomes(_ -> false, _ -> false));
+  /** Returns this daemon's answer to {@code status}. */
+  StatusDocument status() {
+    return new SimKnowledge(world, daemon, report()).status();
   }
 
-  private List<LossReport> openLosses(String path) {
-    return daemon.losses().stream()
-        .filter(it -> !it.isOver())
-        .map(it ->
-            new LossReport(
-                it.lockspace(),
-                path,
-                it.member(),
-                host.now(),
-                Optional.empty(),
-                "the lease has expired",
-                List.of()))
-        .toList();
+  private Report report() {
+    Report.Builder builder = new Report.Builder(host.toString());
+    for (FailoverHost it : world.hosts()) {
+      builder.addHost(
+          new Report.Host(it.hostId(), BigInteger.ONE, it.toString(), "", it.hasWatchdog(), 0, 0));
+    }
+    builder.addStore(world.store());
+    registry.report(builder);
+    overview.report(builder);
+    return builder.build();
   }
 }

@@ -19,6 +19,7 @@ import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.PublishedAlarms;
 import dev.leasehold.ha.record.PublishedGuests;
 import dev.leasehold.lease.Member;
+import dev.leasehold.report.status.StatusDocument;
 import dev.leasehold.simulator.disk.SimStorage;
 import dev.leasehold.simulator.host.SimProcess;
 import dev.leasehold.simulator.kernel.Dice;
@@ -136,6 +137,10 @@ final class SimControllers implements Ports.DaemonPort {
 
   EventLog events() {
     return alarms.events();
+  }
+
+  StatusDocument status() {
+    return alarms.status();
   }
 
   boolean hasEnded() {

@@ -250,7 +250,7 @@ final class SimDaemon {
 
     @Override
     public void renewed(Name lockspace, long timestamp) {
-      world.messages().hasRenewed(host);
+      world.messages().heartbeats().hasRenewed(host);
     }
 
     @Override
@@ -268,7 +268,7 @@ final class SimDaemon {
     public void joined(LockspaceView lockspace) {
       host.mayCountAsDead(); // The other hosts take a moment to see that this host is back.
       member = Optional.of(new Member(lockspace.spec().hostId(), lockspace.generation()));
-      world.messages().hasRenewed(host);
+      world.messages().heartbeats().hasRenewed(host);
       changeOpenLoss(
           lockspace.spec().name(),
           it -> new StoreLoss(it.lockspace(), it.member(), it.pids(), true));
@@ -434,14 +434,22 @@ final class SimDaemon {
 
   /** The administrator runs {@code leasehold fenced} on this host, if the other one is off. */
   void fence(FailoverHost other) {
-    spawn("fenced", () -> confirmFenced(other));
+    spawn("fenced", () -> confirmFenced(other, UnaryOperator.identity()));
   }
 
-  private void confirmFenced(FailoverHost other) throws IOException, LeaseException {
+  /** The same, but each write of that command lands late. */
+  void fenceLate(FailoverHost other, Duration delay) {
+    spawn(
+        "fenced",
+        () -> confirmFenced(other, file -> new LateWritingStore(file, () -> tasks.sleep(delay))));
+  }
+
+  private void confirmFenced(FailoverHost other, UnaryOperator<BlockStore> path)
+      throws IOException, LeaseException {
     Duration timeout = world.settings().timing().io();
     Name lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
     try (BlockStore file = storage.open(world.store().lockspacePath(), timeout)) {
-      LeaseArea area = new LeaseArea(file, 0, Geometry.SECTOR_512);
+      LeaseArea area = new LeaseArea(path.apply(file), 0, Geometry.SECTOR_512);
       LeaderRecord shown = DeltaRecords.read(area, lockspace, other.hostId(), timeout);
       if (other.daemon().isEmpty() && !shown.isFree()) {
         host.log("confirms " + other + " as fenced in " + world.store().path());
@@ -538,6 +546,10 @@ final class SimDaemon {
 
   SimClock clock() {
     return clock;
+  }
+
+  SimStorage storage() {
+    return storage;
   }
 
   SimTasks tasks() {

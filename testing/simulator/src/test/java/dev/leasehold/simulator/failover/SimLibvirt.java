@@ -112,6 +112,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     OVERLOADED,
     /** A start hangs before it has a process, and continues when this fault ends. */
     DELAYS_STARTS,
+    /** A start hangs after its run has been recorded, and continues when this fault ends. */
+    DELAYS_STARTS_LATE,
     /** The source of a migration misses this destination's answer, and stays paused. */
     LOSES_ANSWERS
   }
@@ -588,6 +590,9 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     Vm guest = qemu.guest();
     daemon.gate(qemu, gate -> gate.onAcquired(qemu.named(), guest.diskNames().getFirst()));
     daemon.tasks().sleep(Duration.ofMillis(guest.has(Vm.Trait.SLOW_START) ? 20_000 : 300));
+    while (faults.contains(Fault.DELAYS_STARTS_LATE)) {
+      daemon.tasks().sleep(Duration.ofSeconds(1));
+    }
     daemon.manager().lockspaces().ensureValid(Name.of(LeaseholdConfig.LOCKSPACE));
     if (!qemu.process().alive()
         || daemon.isShuttingDown()

@@ -12,7 +12,6 @@ import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Home;
 import dev.leasehold.ha.rules.GuestReason;
 import dev.leasehold.lease.HoldMode;
-import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.simulator.kernel.Invariant;
 import dev.leasehold.simulator.kernel.Scheduler;
@@ -171,7 +170,10 @@ final class Vm {
   /** Whether a command has written to a disk, and nobody has tried to start the guest since. */
   private boolean wasWritten;
 
-  /** The hosts on which a restart has defined the guest, or whose run was lost. */
+  /**
+   * The hosts on which a restart has defined the guest, or whose run was lost or moved away, unless
+   * the guest has run there since.
+   */
   private final Set<FailoverHost> mayUndefine = new HashSet<>();
 
   /** The record from which the last restart has begun. */
@@ -409,7 +411,9 @@ final class Vm {
             && createdAt.entrySet().stream()
                 .anyMatch(it ->
                     it.getKey().isOf(next)
-                        && world.records().hasChangedSince(before.run().machine(), it.getValue()));
+                        && world
+                            .records()
+                            .hasDrainChangedSince(before.run().machine(), it.getValue()));
     if (!found.equals(expected) && !isEither) {
       world
           .scheduler()
@@ -481,6 +485,7 @@ final class Vm {
     recordedAtStarts.clear();
     wasWritten = false;
     leftovers.remove(qemu.host());
+    mayUndefine.remove(qemu.host());
   }
 
   /** A migration has brought the guest into a process whose CPUs do not start yet. */
@@ -636,9 +641,6 @@ final class Vm {
       // The destination of a migration has got its shared lease after the restart had begun.
       doubts.add(GuestReason.LOST_UNRECORDED);
     }
-    if (stored().filter(it -> isSetBack(it.run().member())).isPresent()) {
-      doubts.add(GuestReason.OVERDUE);
-    }
     return world.hosts().stream()
         .flatMap(it -> it.daemon().stream())
         .flatMap(it -> it.controllers().scheduler().status().stream())
@@ -646,18 +648,6 @@ final class Vm {
             it.record().uuid().equals(uuid)
                 && it.decision().isDown()
                 && doubts.contains(it.decision().reason()));
-  }
-
-  /**
-   * Whether a late write of {@code leasehold fenced} has replaced the last heartbeat of a host, so
-   * that nothing proves its death.
-   */
-  private boolean isSetBack(Member host) {
-    return world.hosts().stream()
-        .flatMap(it -> it.daemon().stream())
-        .flatMap(it -> it.controllers().scheduler().decidedBy().stream())
-        .flatMap(it -> it.hosts().all().keySet().stream())
-        .anyMatch(it -> it.hostId() == host.hostId() && it.generation() < host.generation());
   }
 
   /** A start by hand has come so far that its failure counts as a stop. */

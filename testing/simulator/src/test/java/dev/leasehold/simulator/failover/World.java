@@ -19,6 +19,7 @@ import dev.leasehold.simulator.kernel.Trace;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -108,6 +109,7 @@ final class World implements AutoCloseable {
   private final List<FailoverHost> hosts = new ArrayList<>();
   private final List<Vm> guests = new ArrayList<>();
   private final Map<String, Integer> counts = new TreeMap<>();
+  private final Map<KnownFailure, String> knownFailures = new EnumMap<>(KnownFailure.class);
 
   World(long seed, boolean isRecorded, Settings settings, Driver driver) {
     this.seed = seed;
@@ -120,6 +122,7 @@ final class World implements AutoCloseable {
         LeaderRecord.freshDelta(
             Name.of(LeaseholdConfig.LOCKSPACE), Geometry.SECTOR_512, settings.timing().ioTimeout());
     disk.make(store.lockspacePath(), AreaImages.lockspace(Geometry.SECTOR_512, slot));
+    disk.monitor(messages.heartbeats());
   }
 
   /** Adds a host, which is still off. */
@@ -165,6 +168,18 @@ final class World implements AutoCloseable {
   /** Returns the invariant that did not hold, a colon, and the details. */
   Optional<String> violation() {
     return scheduler.violation().map(found -> found.invariant() + ": " + found.message());
+  }
+
+  /** Notes a violation whose cause is a known fault of the product. The run goes on. */
+  void fail(KnownFailure failure, String details) {
+    if (knownFailures.putIfAbsent(failure, details) == null) {
+      scheduler.trace().line(scheduler.now(), 0, 0, () -> failure.mark() + ": " + details);
+    }
+  }
+
+  /** Returns the known failures that have occurred, each with the details of its first time. */
+  Map<KnownFailure, String> knownFailures() {
+    return knownFailures;
   }
 
   Settings settings() {

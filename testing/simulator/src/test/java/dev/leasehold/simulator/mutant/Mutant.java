@@ -74,6 +74,12 @@ record Mutant(String name, List<Patch> patches, Search search, String expected) 
     return in(new Search(search.faults, seconds, search.from, search.seeds, search.scene));
   }
 
+  /** It shows only in a longer run. Call this after the faults and the io timeout are set. */
+  Mutant lasting(int seconds) {
+    String order = Search.HOSTS + "," + seconds + "," + search.ioTimeout + "," + search.faults;
+    return in(new Search(search.faults, search.ioTimeout, search.from, search.seeds, order));
+  }
+
   /** The first seed. */
   Mutant from(long seed) {
     return in(new Search(search.faults, search.ioTimeout, seed, search.seeds, search.scene));
@@ -103,6 +109,11 @@ record Mutant(String name, List<Patch> patches, Search search, String expected) 
   /** It shows in the seeds of the watchdog. */
   Mutant inWatchdogSeeds() {
     return in(new Search("", 0, search.from, 300, MutantEntry.WATCHDOG));
+  }
+
+  /** It shows in a file of {@code watchdog-scenarios}. */
+  Mutant inWatchdogScenario(String file) {
+    return in(new Search("", 0, 1, 1, MutantEntry.WATCHDOG + "," + file));
   }
 
   /** It shows in the seeds of clusters with a fence agent. */

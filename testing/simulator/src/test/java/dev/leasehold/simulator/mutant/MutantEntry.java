@@ -18,7 +18,7 @@ import java.util.function.UnaryOperator;
 /**
  * Runs one seed inside a mutant's class loader. Takes {@code seed,hosts,seconds,ioTimeout,FAULTS}
  * with the faults separated by a bar, or {@code seed,worst case,WAY,ioTimeout,fire,driftPpm}, or
- * {@code seed,scene,NAME}, or {@code seed,scenario,FILE}, {@code seed,watchdog} or {@code
+ * {@code seed,scene,NAME}, or {@code seed,scenario,FILE}, {@code seed,watchdog[,FILE]} or {@code
  * seed,fencing}; gives the violation in words, or nothing.
  */
 public final class MutantEntry implements UnaryOperator<String> {
@@ -32,6 +32,9 @@ public final class MutantEntry implements UnaryOperator<String> {
   @Override
   public String apply(String order) {
     String[] parts = order.split(",", -1);
+    if (parts[1].equals(WATCHDOG) && parts.length > 2) {
+      return WatchdogScript.violationIn(parts[2]).orElse("");
+    }
     if (parts[1].equals(WATCHDOG)) {
       return WatchdogScript.playSeed(Long.parseLong(parts[0]), false).violation().orElse("");
     }

@@ -7,10 +7,13 @@ import static dev.leasehold.simulator.cluster.Fault.COMPARE_AND_WRITE;
 import static dev.leasehold.simulator.cluster.Fault.CRASH;
 import static dev.leasehold.simulator.cluster.Fault.DAEMON_KILL;
 import static dev.leasehold.simulator.cluster.Fault.DAEMON_PAUSE;
+import static dev.leasehold.simulator.cluster.Fault.DRIFT;
 import static dev.leasehold.simulator.cluster.Fault.FAILED_IO;
+import static dev.leasehold.simulator.cluster.Fault.FAST_FAILOVER;
 import static dev.leasehold.simulator.cluster.Fault.FENCED;
 import static dev.leasehold.simulator.cluster.Fault.GUEST_KILL;
 import static dev.leasehold.simulator.cluster.Fault.HANDOVER;
+import static dev.leasehold.simulator.cluster.Fault.JOURNAL_FULL;
 import static dev.leasehold.simulator.cluster.Fault.JOURNAL_LOST;
 import static dev.leasehold.simulator.cluster.Fault.LATE_IO;
 import static dev.leasehold.simulator.cluster.Fault.LATE_WATCHDOG;
@@ -18,6 +21,7 @@ import static dev.leasehold.simulator.cluster.Fault.LEAVE;
 import static dev.leasehold.simulator.cluster.Fault.MIXED_TIMEOUTS;
 import static dev.leasehold.simulator.cluster.Fault.OUTAGE_TERMS;
 import static dev.leasehold.simulator.cluster.Fault.PATH_LOSS;
+import static dev.leasehold.simulator.cluster.Fault.REBOOT_IN_OUTAGE;
 import static dev.leasehold.simulator.cluster.Fault.SLOW_IO;
 import static dev.leasehold.simulator.cluster.Fault.SPLIT_WATCH;
 import static dev.leasehold.simulator.cluster.Fault.STORAGE_LOSS;
@@ -41,11 +45,127 @@ final class Mutants {
   static List<Mutant> all() {
     return Stream.of(
             ofLeases().stream(),
-            ofGuests().stream().map(it -> it.inScene(Scenes.FAILOVER)),
-            ofRareFailovers().stream(),
+            ofChecks().stream(),
+            FailoverMutants.all().stream(),
             ofTheGuard().stream().map(Mutant::inWatchdogSeeds))
         .flatMap(mutants -> mutants)
         .toList();
+  }
+
+  /** Each of these shows that one check can fail which no other mutant reaches. */
+  private static List<Mutant> ofChecks() {
+    return List.of(
+        Mutant.of("a lease that this host has already throws an exception")
+            .patch(
+                "engine",
+                "resource.AcquireCommand",
+                "part.fresh().ifPresent(mine::add);",
+                "mine.add(part.fresh().orElseThrow());")
+            .causing("uncaught"),
+        Mutant.of("a task catches the end of its process")
+            .patch(
+                "engine",
+                "lockspace.SplitWatch",
+                "boolean _ = changed.await(seen, ROUND);",
+                "while (true) { try { changed.await(seen, ROUND); break; } catch (Throwable e) {}"
+                    + " }")
+            .inScene(Scenes.SPLIT_AFTER_A_POWER_CUT)
+            .causing("unwinding"),
+        Mutant.of("simulator: a check reads beyond the end of a sector")
+            .patch(
+                "simulator",
+                "cluster.Checker",
+                "(in.getInt(128) & 1)",
+                "(in.getInt(after.length) & 1)")
+            .causing("machinery"),
+        Mutant.of("a buffer is wiped although its write is in flight")
+            .patch(
+                "lease",
+                "LeaseArea",
+                "content.accept(block.bytes());",
+                "MemorySegment bytes = block.bytes(); content.accept(bytes);")
+            .patch(
+                "lease",
+                "LeaseArea",
+                "succeed(store.write(offset + at, block, timeout), \"write\", at, length);",
+                "Outcome outcome = store.write(offset + at, block, timeout); bytes.fill((byte) 0);"
+                    + " succeed(outcome, \"write\", at, length);")
+            .with(LATE_IO)
+            .causing("memory"),
+        Mutant.of("a lease without ballots keeps its version")
+            .patch("lease", "PaxosAcquire", "found.lver() + 1,", "Math.max(1, found.lver()),")
+            .with(COMPARE_AND_WRITE)
+            .from(4)
+            .causing("lver"),
+        Mutant.of("an acquisition that was not noted keeps its leases")
+            .patch(
+                "engine",
+                "resource.AcquireCommand",
+                "if (!granted) {",
+                "if (!granted && firstRefusal().isPresent()) {")
+            .with(JOURNAL_FULL)
+            .from(2)
+            .causing("refused-but-granted"),
+        Mutant.of("a cleanup removes the file of another lease too")
+            .patch(
+                "lease",
+                "LeaseRemoval",
+                "LeaderRecord leader = ours(store, name, hostId);",
+                "LeaderRecord leader = ours(store, name, hostId); String next ="
+                    + " path.replace(\"disk1\", \"disk2\"); if (!next.equals(path)) {"
+                    + " storage.unlink(next, storage.open(next, timeout), timeout); }")
+            .with(CLEANUP)
+            .causing("removed-in-use"),
+        Mutant.of("a restarted daemon forgets its holders")
+            .patch(
+                "engine",
+                "resource.ResumeCommand",
+                "holders.forEach(holder -> context.holders().resume(holder, find(before, holder),"
+                    + " ended));",
+                "")
+            .with(DAEMON_KILL)
+            .from(2)
+            .causing("lost-by-restart"),
+        Mutant.of("a lease file that appears after a restart is not released")
+            .patch(
+                "engine",
+                "resource.LateLeaseFile",
+                "context.start(\"late file of\", missing, this::poll);",
+                "")
+            .inScene(Scenes.LATE_LEASE_FILE)
+            .from(3)
+            .causing("liveness"),
+        Mutant.of("split: a host does not note a split")
+            .patch("engine", "lockspace.SplitWatch", "save(notes, stale);", "")
+            .inScene(Scenes.SPLIT_AFTER_A_POWER_CUT)
+            .causing("missed-split"),
+        Mutant.of("split: the first host still grants leases")
+            .patch(
+                "engine",
+                "lockspace.SplitWatch",
+                "if (renewals.isSplit()) {",
+                "if (renewals.isSplit() && lockspace.spec().hostId() != 1) {")
+            .inScene(Scenes.SPLIT_UNTIL_FENCED)
+            .causing("granted-on-split"),
+        Mutant.of("guard: the device is fed ten seconds too long")
+            .patch(
+                "daemon",
+                "guard.Orders",
+                "monotonicSeconds >= deadline",
+                "monotonicSeconds >= deadline + 10")
+            .inWatchdogScenario("a-shutdown-cannot-end-a-guest.txt")
+            .causing("expectation"),
+        Mutant.of("outage: a host that leaves does not wait for the slowest asker")
+            .patch(
+                "engine",
+                "lockspace.OutageKeeper",
+                ".reduce(idleRoundInterval(), OutageKeeper::longer);",
+                ".limit(0).reduce(idleRoundInterval(), OutageKeeper::longer);")
+            .with(DRIFT, OUTAGE_TERMS, COMMON_OUTAGE, REBOOT_IN_OUTAGE, FAST_FAILOVER)
+            .ioTimeout(10)
+            .lasting(1200)
+            .from(722)
+            .causing("stopped"));
   }
 
   private static List<Mutant> ofTheGuard() {
@@ -104,205 +224,6 @@ final class Mutants {
                 "long timestamp) { changed.raise();",
                 "long timestamp) {")
             .causing("stopped"));
-  }
-
-  private static List<Mutant> ofRareFailovers() {
-    return List.of(
-        Mutant.of("guests: a lease that was released counts as lost")
-            .patch(
-                "ha",
-                "rules.LeaseEvidence",
-                "(isExplained && isRecordedVersion)",
-                "isRecordedVersion")
-            .inScenario("failover/a-guest-is-stopped-just-before-the-power-fails.txt")
-            .causing("was-stopped"),
-        Mutant.of("slow storage: all writes of a new lease file share one deadline")
-            .patch(
-                "simulator",
-                "disk.SimStorage",
-                "if (preparation > 0) {",
-                "if (preparation > 0) { if (preparation > timeout.toNanos())"
-                    + " return Publication.Unknown.ended();")
-            .inScenario("slow-storage/ten-guests-fail-over.txt")
-            .causing("stalls"),
-        Mutant.of("slow storage: all reads of a snapshot share one deadline")
-            .patch("ha", "recorder.ClusterReader", "isUndoubted ? STALE_IF_SLOW : STALE", "STALE")
-            .inScenario("slow-storage/two-hosts-compete-while-reads-are-slow-too.txt")
-            .causing("stalls"),
-        Mutant.of("headline: any snapshot proves that guests run")
-            .patch("daemon", "failover.ClusterOverview", ".filter(this::provesStates)", "")
-            .inScenario("slow-storage/two-hosts-compete-while-reads-are-slow-too.txt")
-            .causing("false-green"),
-        Mutant.of("headline: a host that has read no record is green")
-            .patch(
-                "daemon",
-                "failover.ClusterOverview",
-                "report.covered(",
-                "if (cluster.isPresent()) report.covered(")
-            .inScenario("failover/the-whole-cluster-loses-its-power.txt")
-            .causing("false-green"),
-        Mutant.of("rules: a host restarts a guest that the plan has left down")
-            .patch("ha", "rules.RestartRules", "if (forbidden.isPresent())", "if (false)")
-            .inScenario("rules/only-holds-in-a-failover.txt")
-            .causing("forbidden-host"),
-        Mutant.of("rules: a person can override a strict rule")
-            .patch(
-                "ha", "placement.Placement", "breach.filter(Breach::isStrict).isPresent()", "false")
-            .inScenario("rules/only-holds-in-a-move.txt")
-            .causing("forbidden-host"),
-        Mutant.of("rules: a start that overtakes another one changes the plan")
-            .patch(
-                "ha",
-                "placement.FailoverPlan",
-                "newRound(leaving, ahead)",
-                "newRound(leaving, List.of())")
-            .patch("ha", "placement.FailoverPlan", "round.pass(early.remove());", "early.remove();")
-            .inScene(Scenes.FAILOVER)
-            .from(377)
-            .within(300)
-            .causing("not-as-forecast"),
-        Mutant.of("messages: a restart is dated too early")
-            .patch(
-                "daemon",
-                "events.MessageEvents",
-                "event.at(), endIn(",
-                "event.at().minusSeconds(200), endIn(")
-            .inScenario("messages/a-power-cut.txt")
-            .causing("false-restart"),
-        Mutant.of("messages: an orderly shutdown is told as a crash")
-            .patch(
-                "ha",
-                "worker.Restarter",
-                "GuestEvent.ofRestart(lost, end,",
-                "GuestEvent.ofRestart(lost, End.CRASHED,")
-            .inScenario("messages/an-orderly-reboot-is-silent.txt")
-            .causing("false-restart"),
-        Mutant.of("messages: a silence counts from the guest's start")
-            .patch(
-                "ha",
-                "worker.Restarter",
-                "with(\"silent_seconds\", seconds.get())",
-                "with(\"silent_seconds\", Duration.between(lost.run().since(),"
-                    + " ports.now()).toSeconds())")
-            .inScenario("messages/a-second-death-has-its-own-times.txt")
-            .causing("false-restart"),
-        Mutant.of("messages: a new daemon takes a dead host for alive")
-            .patch(
-                "daemon",
-                "events.Messenger",
-                "it.liveness() == Liveness.ALIVE",
-                "it.liveness().isLive()")
-            .patch("daemon", "events.Messenger", "if (published.open().contains(id) ||", "if (")
-            .inScenario("messages/a-reboot-while-another-host-is-dead.txt")
-            .causing("false-end"),
-        Mutant.of("messages: a live host is called absent")
-            .patch(
-                "daemon",
-                "failover.ClusterOverview",
-                "case ALIVE, UNKNOWN, LATE -> Optional.empty();",
-                "case ALIVE, UNKNOWN, LATE -> Optional.of(Absence.Kind.UNRESPONSIVE);")
-            .inScenario("messages/a-second-death-has-its-own-times.txt")
-            .causing("false-absence"),
-        Mutant.of("messages: the guests of other hosts are called stranded")
-            .patch(
-                "report",
-                "status.Incidents",
-                "return guest.host().equals(host.name())",
-                "return true || guest.host().equals(host.name())")
-            .inScenario("messages/a-second-death-has-its-own-times.txt")
-            .causing("false-down"),
-        Mutant.of("guests: the wish of a stop does not prevent a failover")
-            .patch(
-                "ha",
-                "rules.GuestMachine",
-                "if (record.isToStop() && liveness.isGone()) {",
-                "if (false) {")
-            .patch("ha", "record.GuestRecord", "&& !isToStop());", ");")
-            .inScenario("requests/a-stop-outlasts-its-host.txt")
-            .causing("unfulfilled"),
-        Mutant.of("guests: a start on request takes no memory until it has a process")
-            .patch(
-                "ha",
-                "control.GuestController",
-                "isStarting() ? memory() : 0",
-                "inProgress.isStart() ? memory() : 0")
-            .inScenario("requests/three-starts-share-one-account-of-memory.txt")
-            .causing("overfilled"),
-        Mutant.of("guests: the destination of a migration does not ask for room")
-            .patch("ha", "worker.ProcessGate", "&& !wish.mayOvercommit()", "&& false")
-            .inScenario("requests/two-drains-share-one-account-of-memory.txt")
-            .causing("overfilled"),
-        Mutant.of("guests: restarts are not counted")
-            .patch("ha", "placement.Veto", "< GuestRecord.MAX_RESTARTS", "< Integer.MAX_VALUE")
-            .inScenario("crashes/a-guest-crashes-too-often.txt")
-            .causing("too-often"),
-        Mutant.of("guests: a host without a watchdog counts as fenced")
-            .patch("ha", "placement.Veto", "!record.run().watchdog() && !loss.isHostOff()", "false")
-            // Without this second change, the leases would still refuse the restart.
-            .patch(
-                "lease",
-                "OwnerLiveness",
-                "env.timing().published().fencingOf(owner, delta)",
-                "Fencing.WATCHDOG")
-            .inScenario("fencing/a-host-without-a-watchdog-freezes.txt")
-            .causing("runs-twice"),
-        Mutant.of("guests: the leases of a host without a watchdog expire")
-            .patch(
-                "lease",
-                "OwnerLiveness",
-                "env.timing().published().fencingOf(owner, delta)",
-                "Fencing.WATCHDOG")
-            .inScenario("fencing/a-start-by-hand-waits-for-the-fencing.txt")
-            .causing("runs-twice"),
-        Mutant.of("guests: a start does not wait for the last host's firmware state")
-            .patch("ha", "rules.FirmwareRules", "!last.isFinal() && mayBeRecorded", "false")
-            .inScenario("firmware/the-last-host-cannot-record-the-state.txt")
-            .causing("old-firmware"),
-        Mutant.of("guests: the files of a transient guest are not held open")
-            .patch(
-                "ha", "recorder.HeldFirmware", "return isAwaitedBy(kept.record())", "return false")
-            .inScenario("firmware/a-transient-guest-writes-as-it-shuts-down.txt")
-            .causing("old-firmware"));
-  }
-
-  private static List<Mutant> ofGuests() {
-    return List.of(
-        Mutant.of("guests: a host trusts its own firmware files")
-            .patch(
-                "ha",
-                "rules.FirmwareRules",
-                "if (!isNewest(copy)) {",
-                "if (copy.written().isEmpty()) {")
-            .causing("old-firmware"),
-        Mutant.of("guests: the firmware state is not saved after the end of a run")
-            .patch(
-                "ha",
-                "recorder.StopRecorder",
-                "byPath.addAll(changed.keySet());",
-                "byPath.addAll(EnumSet.noneOf(FirmwareKind.class));")
-            .causing("old-firmware"),
-        Mutant.of("guests: a stop on purpose is taken for a crash")
-            .patch(
-                "ha",
-                "control.GuestController",
-                "case INTENDED -> GuestNote.Cause.ON_PURPOSE;",
-                "case INTENDED -> GuestNote.Cause.CRASHED;")
-            .from(42)
-            .causing("was-stopped"),
-        Mutant.of("guests: a guest waits for ever for the reboot of its host")
-            .patch("ha", "rules.RestartRules", "&& !host.isOver(downtime.since(), rebootWait)", "")
-            .from(298)
-            .within(500)
-            .causing("stays-down"),
-        Mutant.of("guests: a lease that the starter has acquired counts as used")
-            .from(38)
-            .patch(
-                "ha",
-                "rules.LeaseEvidence",
-                "if (isUntouched) {",
-                "if (isUntouched && !isStarters) {")
-            .within(500)
-            .causing("stays-down"));
   }
 
   private static List<Mutant> ofLeases() {

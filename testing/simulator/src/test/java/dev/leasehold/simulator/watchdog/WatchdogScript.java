@@ -46,6 +46,15 @@ public final class WatchdogScript {
     return play(seed, RandomScript.of(seed), isRecorded);
   }
 
+  /** Plays a scenario file, and returns the rule or the expectation that did not hold. */
+  public static Optional<String> violationIn(String file) {
+    try {
+      return play(1, Files.readAllLines(DIRECTORY.resolve(file)), false).violation();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
   static Result play(long seed, List<String> lines, boolean isRecorded) {
     try (Host host = new Host(seed, isRecorded)) {
       lines.stream()

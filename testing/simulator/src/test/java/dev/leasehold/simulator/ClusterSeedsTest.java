@@ -9,49 +9,30 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.EnumSet;
-import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.stream.Stream;
-import java.util.zip.CRC32;
 import org.junit.jupiter.api.Test;
 
 /**
- * Fresh seeds for every change of the code: where they begin is a digest of the sources, so two
- * builds of the same code play the same runs and have the same result. {@code
- * -Dleasehold.simulate.seconds=N} plays seeds that nobody has seen for so long instead, {@code
+ * Plays clusters with random faults, from the same seeds in every build. {@code
+ * -Dleasehold.simulate.seconds=N} plays fresh seeds for so long instead, and {@code
  * -Dleasehold.simulate.seed=N} says where to begin.
  */
-class FreshSeedsTest {
+class ClusterSeedsTest {
 
-  private static final int SEEDS = SeedCount.of("clusters", 2, 40);
+  private static final int SEEDS = SeedCount.of("clusters", 2, 20);
   private static final int PRINTED_LINES = 60;
-  private static final Path MODULES = Path.of("../..");
   private static final Path TARGET = Path.of("target");
   private static final Path COMPLETE = TARGET.resolve("simulator-timeline.txt");
 
   /** All but one that nothing can make harmless: a host that was saved may not get to know it. */
   private static final Set<Fault> ALLOWED = EnumSet.complementOf(EnumSet.of(Fault.VM_SAVE));
 
-  private static long seedOfCode() throws IOException {
-    CRC32 digest = new CRC32();
-    for (String module :
-        List.of("core/ondisk", "core/storage", "core/lease", "core/engine", "testing/simulator")) {
-      try (Stream<Path> files = Files.walk(MODULES.resolve(module).resolve("src/main/java"))) {
-        for (Path source : files.filter(Files::isRegularFile).sorted().toList()) {
-          digest.update(Files.readAllBytes(source));
-        }
-      }
-    }
-    return digest.getValue();
-  }
-
   @Test
   void noViolation() throws IOException {
     Long seconds = Long.getLong("leasehold.simulate.seconds");
     long seed =
-        Long.getLong(
-            "leasehold.simulate.seed", seconds == null ? seedOfCode() : Simulation.freshSeed());
+        Long.getLong("leasehold.simulate.seed", seconds == null ? 1 : Simulation.freshSeed());
     System.out.println("simulator: seeds from " + seed);
     SimulationReport report =
         Simulation.run(

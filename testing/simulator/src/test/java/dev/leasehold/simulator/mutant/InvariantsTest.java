@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.mutant;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.simulator.kernel.Invariant;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** A check that no mutant violates may be unable to fail. {@link MutantsTest} plays the mutants. */
+class InvariantsTest {
+  private static final List<String> NAMES =
+      Stream.of(Invariant.values()).map(Invariant::toString).toList();
+
+  @Test
+  void someMutantViolatesEachInvariant() {
+    assertThat(Mutants.all().stream().map(Mutant::expected).distinct()).containsAll(NAMES);
+  }
+
+  @Test
+  void theDocumentExplainsEachInvariant() {
+    assertThat(Path.of(System.getProperty("leasehold.root"), "docs/internals/simulator.md"))
+        .content()
+        .contains(NAMES.stream().map(it -> "`" + it + "`").toList());
+  }
+}
