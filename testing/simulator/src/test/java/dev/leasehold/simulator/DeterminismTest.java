@@ -7,10 +7,11 @@ import dev.leasehold.simulator.cluster.ClusterRun;
 import org.junit.jupiter.api.Test;
 
 class DeterminismTest {
+  private static final int SEEDS = SeedCount.of("replays", 2, 6, 6);
 
   @Test
   void sameSeedSameEventsBitForBit() {
-    for (long seed = 500; seed < 506; seed++) {
+    for (long seed = 500; seed < 500 + SEEDS; seed++) {
       ClusterRun.Order order = ClusterRun.Order.of(seed).withSize(3, 400);
       ClusterRun.Result first = ClusterRun.run(order);
       ClusterRun.Result second = ClusterRun.run(order);

@@ -3,6 +3,7 @@ package dev.leasehold.simulator.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.simulator.SeedCount;
 import dev.leasehold.testkit.Slow;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -11,7 +12,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Slow
 class ScenesTest {
 
-  private static final int SEEDS = Integer.getInteger("leasehold.simulate.scenes", 4);
+  private static final int SEEDS = SeedCount.of("scenes", 1, 2, 4);
 
   @ParameterizedTest
   @EnumSource

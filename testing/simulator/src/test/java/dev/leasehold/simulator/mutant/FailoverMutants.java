@@ -201,7 +201,7 @@ final class FailoverMutants {
                 "control.GuestController",
                 "case INTENDED -> GuestNote.Cause.ON_PURPOSE;",
                 "case INTENDED -> GuestNote.Cause.CRASHED;")
-            .from(42)
+            .from(58)
             .causing("was-stopped"),
         Mutant.of("guests: a guest waits for ever for the reboot of its host")
             .patch("ha", "rules.RestartRules", "&& !host.isOver(downtime.since(), rebootWait)", "")

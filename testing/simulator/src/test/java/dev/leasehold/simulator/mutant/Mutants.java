@@ -394,7 +394,7 @@ final class Mutants {
             .from(11)
             .causing("two-holders"),
         Mutant.of("our own name is always taken over at once, as sanlock does")
-            .from(10)
+            .from(13)
             .patch(
                 "lease",
                 "DeltaAcquire",
@@ -425,7 +425,7 @@ final class Mutants {
             .within(100)
             .causing("two-holders"),
         Mutant.of("a lockspace is joined again while a write to our record hangs (bug 1)")
-            .from(106)
+            .from(122)
             .patch("engine", "lockspace.LockspaceLifecycle", "settle(store, failure);", "")
             .patch(
                 "lease",
@@ -575,13 +575,12 @@ final class Mutants {
             .with(CLEANUP, SLOW_IO)
             .causing("not-on-disk"),
         Mutant.of("a host that is said to be off is not looked at")
-            .from(150)
+            .from(163)
             .patch(
                 "lease",
                 "FencedHost",
                 "if (!found.sameCopy(expected) || found.timestamp() != expected.timestamp()) {",
                 "if (false) {")
-            .from(150)
             .with(FENCED, UNKILLABLE_GUEST, LATE_WATCHDOG)
             .within(150)
             .causing("two-holders"),
@@ -629,7 +628,7 @@ final class Mutants {
                 "return Math.max(ofMember, clusterFireTimeout.get().orElse(0));",
                 "return 0;")
             .inScene(Scenes.SITE)
-            .from(25)
+            .from(41)
             .causing("two-holders"),
         Mutant.of("split: leases are granted on split storage")
             .patch("engine", "lockspace.SplitWatch", "if (renewals.isSplit()) {", "if (false) {")

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Test;
  */
 class SiteTest {
   private static final long FIRST = Long.getLong("leasehold.simulate.sites.from", 1);
-  private static final int DEFAULT_SEEDS = 16;
-  private static final int SEEDS = SeedCount.of("sites", 1, DEFAULT_SEEDS);
+  private static final int ENOUGH_SEEDS = 16;
+  private static final int SEEDS = SeedCount.of("sites", 1, 6, ENOUGH_SEEDS);
 
   @Test
   void noDiskIsEverGrantedTwiceAndEveryGuestStartsInTheEnd() {
@@ -33,7 +33,7 @@ class SiteTest {
     }
     System.out.println(SEEDS + " sites from seed " + FIRST + " without a violation: " + counts);
 
-    if (SEEDS >= DEFAULT_SEEDS) {
+    if (SEEDS >= ENOUGH_SEEDS) {
       assertThat(counts)
           .as("the seeds reach what they are meant to test")
           .containsKeys(

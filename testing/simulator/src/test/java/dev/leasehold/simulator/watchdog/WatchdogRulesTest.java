@@ -24,8 +24,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 class WatchdogRulesTest {
   private static final long FIRST = Long.getLong("leasehold.simulate.watchdogs.from", 1);
-  private static final int DEFAULT_SEEDS = 300;
-  private static final int SEEDS = SeedCount.of("watchdogs", 10, DEFAULT_SEEDS);
+  private static final int ENOUGH_SEEDS = 100;
+  private static final int SEEDS = SeedCount.of("watchdogs", 10, ENOUGH_SEEDS, 300);
 
   static List<Path> scenarios() throws IOException {
     try (Stream<Path> files = Files.list(WatchdogScript.DIRECTORY)) {
@@ -90,7 +90,7 @@ class WatchdogRulesTest {
     }
     System.out.println(SEEDS + " hosts from seed " + FIRST + ": " + counts);
     assertThat(violations).isEmpty();
-    if (SEEDS >= DEFAULT_SEEDS) {
+    if (SEEDS >= ENOUGH_SEEDS) {
       assertThat(counts).containsKeys("reset", "grant", "new timeout", "kill at a step");
     }
   }
