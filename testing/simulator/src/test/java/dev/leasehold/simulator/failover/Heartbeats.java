@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /** The truth about the hosts' renewals: when each has landed on the disk, and has succeeded. */
 final class Heartbeats implements SimDisk.Monitor {
@@ -81,11 +82,15 @@ final class Heartbeats implements SimDisk.Monitor {
 
   /** Whether a host has been overdue with a renewal at any time since another time. */
   boolean hasMissedRenewal(FailoverHost host, long since) {
-    return hasMissedRenewal(host, since, now());
+    return hasGap(host, since, now(), overdue());
   }
 
-  private boolean hasMissedRenewal(FailoverHost host, long since, long until) {
-    long overdue = 3 * world.settings().timing().io().toNanos();
+  private long overdue() {
+    return 3 * world.settings().timing().io().toNanos();
+  }
+
+  /** Whether two renewals of a host were more than {@code overdue} apart between two times. */
+  private boolean hasGap(FailoverHost host, long since, long until, long overdue) {
     long next = Optional.ofNullable(renewalsOf(host).ceiling(until)).orElse(now());
     for (long at : renewalsOf(host).headSet(until, false).descendingSet()) {
       if (next - at > overdue || at < since) {
@@ -128,11 +133,15 @@ final class Heartbeats implements SimDisk.Monitor {
     return Math.min(landed + pause(), renewal == null ? now() : renewal);
   }
 
-  /** Whether an observer has missed renewals between a member's last heartbeat and a told time. */
+  /**
+   * Whether an observer has missed renewals between a member's heartbeat and a told time. That
+   * heartbeat is the last one, or the last before that time, because a hung renewal may land later.
+   */
   boolean isGapBetween(long told, Member member, FailoverHost observer) {
-    return last(member)
-        .filter(real -> hasMissedRenewal(observer, Math.min(told, real), Math.max(told, real)))
-        .isPresent();
+    long overdue = Math.min(overdue(), pause());
+    return Stream.of(told, now())
+        .flatMap(time -> Stream.ofNullable(landingsOf(member).floor(time)))
+        .anyMatch(real -> hasGap(observer, Math.min(told, real), Math.max(told, real), overdue));
   }
 
   /** How long the read and the write of a renewal take. */
