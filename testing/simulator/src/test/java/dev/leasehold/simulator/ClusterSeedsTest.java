@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
  */
 class ClusterSeedsTest {
 
-  private static final int SEEDS = SeedCount.of("clusters", 2, 20, 40);
+  private static final int SEEDS = SeedCount.of("clusters", 2, 40);
   private static final int PRINTED_LINES = 60;
   private static final Path TARGET = Path.of("target");
   private static final Path COMPLETE = TARGET.resolve("simulator-timeline.txt");

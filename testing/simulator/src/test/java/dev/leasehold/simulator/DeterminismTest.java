@@ -7,7 +7,7 @@ import dev.leasehold.simulator.cluster.ClusterRun;
 import org.junit.jupiter.api.Test;
 
 class DeterminismTest {
-  private static final int SEEDS = SeedCount.of("replays", 2, 6, 6);
+  private static final int SEEDS = SeedCount.of("replays", 2, 6);
 
   @Test
   void sameSeedSameEventsBitForBit() {

@@ -3,10 +3,7 @@ package dev.leasehold.simulator;
 
 import dev.leasehold.testkit.Needs;
 
-/**
- * Says how many seeds of a simulation a test plays. {@code testing/long-runs} runs each test class
- * that calls {@link #of}.
- */
+/** Says how many seeds of a simulation a test plays. */
 public final class SeedCount {
   private SeedCount() {}
 
@@ -15,13 +12,9 @@ public final class SeedCount {
    *
    * @param usual the number in a plain {@code ./mvnw verify}
    * @param slow the number when the slow tests run
-   * @param inLongRuns the number with {@code -Dleasehold.simulate.long=true}
    */
-  public static int of(String name, int usual, int slow, int inLongRuns) {
-    int inThisBuild =
-        Boolean.getBoolean("leasehold.simulate.long")
-            ? inLongRuns
-            : Needs.areSlowTestsWanted() ? slow : usual;
+  public static int of(String name, int usual, int slow) {
+    int inThisBuild = Needs.areSlowTestsWanted() ? slow : usual;
     return Integer.getInteger("leasehold.simulate." + name, inThisBuild);
   }
 }

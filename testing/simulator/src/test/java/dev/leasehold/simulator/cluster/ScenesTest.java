@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Slow
 class ScenesTest {
 
-  private static final int SEEDS = SeedCount.of("scenes", 1, 2, 4);
+  private static final int SEEDS = SeedCount.of("scenes", 1, 4);
 
   @ParameterizedTest
   @EnumSource

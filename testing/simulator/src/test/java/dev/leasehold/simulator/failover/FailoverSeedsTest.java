@@ -20,8 +20,8 @@ class FailoverSeedsTest {
   /** So many seeds reach every kind of event. */
   private static final int ENOUGH_SEEDS = 200;
 
-  private static final int SEEDS = SeedCount.of("failovers", 2, 16, ENOUGH_SEEDS);
-  private static final int SLOW_SEEDS = SeedCount.of("failovers.slow", 1, 2, 8);
+  private static final int SEEDS = SeedCount.of("failovers", 2, ENOUGH_SEEDS);
+  private static final int SLOW_SEEDS = SeedCount.of("failovers.slow", 1, 8);
 
   @Test
   void everyGuestThatShouldRunDoesSoOnceAndNoneThatWasStopped() {

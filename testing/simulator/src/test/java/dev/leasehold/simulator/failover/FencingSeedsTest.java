@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
  */
 class FencingSeedsTest {
   private static final long FIRST = Long.getLong("leasehold.simulate.fencings.from", 1);
-  private static final int SEEDS = SeedCount.of("fencings", 1, 4, 20);
+  private static final int SEEDS = SeedCount.of("fencings", 1, 20);
 
   @Test
   void noHarmlessFaultGetsAHostFencedEarlyAndAPowerCutDoes() {

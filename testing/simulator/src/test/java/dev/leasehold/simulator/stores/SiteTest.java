@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 class SiteTest {
   private static final long FIRST = Long.getLong("leasehold.simulate.sites.from", 1);
   private static final int ENOUGH_SEEDS = 16;
-  private static final int SEEDS = SeedCount.of("sites", 1, 6, ENOUGH_SEEDS);
+  private static final int SEEDS = SeedCount.of("sites", 1, ENOUGH_SEEDS);
 
   @Test
   void noDiskIsEverGrantedTwiceAndEveryGuestStartsInTheEnd() {

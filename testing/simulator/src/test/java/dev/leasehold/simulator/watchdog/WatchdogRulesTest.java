@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class WatchdogRulesTest {
   private static final long FIRST = Long.getLong("leasehold.simulate.watchdogs.from", 1);
   private static final int ENOUGH_SEEDS = 100;
-  private static final int SEEDS = SeedCount.of("watchdogs", 10, ENOUGH_SEEDS, 300);
+  private static final int SEEDS = SeedCount.of("watchdogs", 10, 300);
 
   static List<Path> scenarios() throws IOException {
     try (Stream<Path> files = Files.list(WatchdogScript.DIRECTORY)) {
