@@ -41,7 +41,10 @@ public final class GuardClient implements GuardLink, AutoCloseable {
 
   private static final long POLL_MILLIS = 100;
 
-  /** Read at the daemon's start, although a new guard may be needed only after an upgrade. */
+  /**
+   * This constant makes the daemon load the guard's options from its jar at its start. If it loaded
+   * them only when it replaces a guard, an upgrade might have replaced that jar.
+   */
   private static final JvmOptions JVM_OPTIONS = JvmOptions.GUARD;
 
   private final Path directory;

@@ -62,7 +62,8 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
       }
       case RenewalAnswer answer -> {
         body.putShort(RENEWAL_ANSWER).putShort((short) (answer.hasDoubts() ? 1 : 0));
-        // This answer names its witness as the member, so the field of the witness is free.
+        // The datagram's member field names the witness here, so its witness field carries
+        // isPrepared.
         put(body, answer.witness(), answer.isPrepared() ? 1 : 0, Duration.ZERO, answer.nonce());
         body.putLong(answer.timestamp()).put(answer.signature().bytes());
       }

@@ -191,7 +191,10 @@ public record Definition(
     leftovers.putInto(fields);
   }
 
-  /** No upgrade rewrites the record of a stopped guest, so the later fields have defaults. */
+  /**
+   * Reads a definition. The fields that 0.5.0 did not write have defaults, because an upgrade does
+   * not rewrite the record of a stopped guest.
+   */
   static Definition of(Fields fields) throws DamagedRecordException {
     Hardware hardware = new Hardware(fields.all("hardware"));
     Instant edited = fields.get("edited", StoredTime::parse);

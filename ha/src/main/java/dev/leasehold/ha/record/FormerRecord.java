@@ -23,12 +23,14 @@ record FormerRecord(GuestRecord record, long serial) {
     return new FormerRecord(RecordFormat.parse(head), SerialMemory.serialIn(head));
   }
 
-  /** Returns the version of a former record that is the only record of its guest. */
+  /**
+   * Returns the version that a record of 0.5.0 gets if its guest has no record in today's format.
+   */
   static RecordVersion versionOf(long serial) {
     return new RecordVersion(0, RANK, serial, 0, RecordName.FORMER_ID);
   }
 
-  /** Whether a version is that of a former record, or of a record that was derived from one. */
+  /** Whether a version belongs to a record of 0.5.0, or to a later update of such a record. */
   static boolean isOriginOf(RecordVersion version) {
     return version.rank() >= RANK;
   }

@@ -17,7 +17,10 @@ import java.util.regex.Pattern;
 record RecordName(UUID guest, long epoch, String id, Role role) {
   static final String PREFIX = "record-";
 
-  /** The id in the version of a {@link FormerRecord}, whose name has neither epoch nor id. */
+  /**
+   * The file names of Leasehold 0.5.0 contain no id, so such a {@link FormerRecord} gets this one
+   * in its name and in its {@link RecordVersion}.
+   */
   static final String FORMER_ID = "former";
 
   private static final String GUEST = "([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})";
@@ -35,9 +38,9 @@ record RecordName(UUID guest, long epoch, String id, Role role) {
     ARRIVAL("-arrival"),
     /** An empty file without a seal, which withdraws the guest's record from failover. */
     WITHDRAWAL("-withdrawn"),
-    /** A {@link FormerRecord}, named {@code guest-UUID}. */
+    /** A record of Leasehold 0.5.0 ({@link FormerRecord}), named {@code guest-UUID}. */
     FORMER("guest-"),
-    /** Withdraws a {@link FormerRecord}, and is named {@code withdrawn-UUID}. */
+    /** The {@link #WITHDRAWAL} of Leasehold 0.5.0: an empty file named {@code withdrawn-UUID}. */
     FORMER_WITHDRAWAL("withdrawn-");
 
     /** The suffix of the name, or its prefix if the role is one of version 0.5.0. */

@@ -60,7 +60,7 @@ public sealed interface Wish {
           Optional.of(
               new Migrate(fields.text("to"), fields.get("overcommit", Boolean::parseBoolean)));
       case "run" -> Optional.of(new Run(fields.text("to")));
-      // Versions 0.6.0 and 0.7.0 have stored a cold move in this field.
+      // Leasehold 0.6.0 and 0.7.0 stored a cold move as the field "destination", without "wish".
       default -> fields.find("destination").map(host -> new MoveCold(host, isOverdue));
     };
   }

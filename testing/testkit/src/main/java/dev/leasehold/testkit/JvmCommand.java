@@ -52,7 +52,10 @@ public final class JvmCommand {
     return command;
   }
 
-  /** Reads one of the product's argument files. The testkit is built before {@code JvmOptions}. */
+  /**
+   * Reads the JVM options in one of the product's argument files. The product's {@code JvmOptions}
+   * does the same, but the testkit cannot depend on its module, whose tests use the testkit.
+   */
   private static List<String> options(String kind) {
     String name = "/dev/leasehold/linux/process/" + kind + ".options";
     try (InputStream file =

@@ -8,13 +8,13 @@ import java.util.Locale;
  * test demands a mutant that violates each of them, so that no check is unable to fail.
  */
 public enum Invariant {
-  // Any simulation.
+  // Invariants of every simulation.
   UNCAUGHT,
   UNWINDING,
   MACHINERY,
   MEMORY,
 
-  // Leases.
+  // Invariants of leases and their holders.
   TWO_HOLDERS,
   LATE_WRITE,
   HOST_ID,
@@ -26,17 +26,17 @@ public enum Invariant {
   LIVENESS,
   STOPPED,
 
-  // Split storage.
+  // Invariants of the detection of split storage.
   FALSE_ALARM,
   MISSED_SPLIT,
   GRANTED_ON_SPLIT,
 
-  // The watchdog.
+  // Invariants of the watchdog.
   LATE,
   NEEDLESS,
   EXPECTATION,
 
-  // Failover.
+  // Invariants of the failover of guests.
   RUNS_TWICE,
   WAS_STOPPED,
   WAS_WRITTEN,
@@ -56,7 +56,7 @@ public enum Invariant {
   EARLY_FENCE,
   SLOW_FAILOVER,
 
-  // What the hosts tell an administrator.
+  // Invariants of the status and the messages that an administrator gets.
   FALSE_GREEN,
   FALSE_ABSENCE,
   FALSE_DOWN,

@@ -19,7 +19,10 @@ enum KnownFailure {
   /** A host that has missed its own renewals dates another host's last heartbeat all the same. */
   HEARTBEAT_AFTER_A_GAP(Invariant.FALSE_ABSENCE),
 
-  /** The same, for the time without a heartbeat before a restart. */
+  /**
+   * A host that has missed its own renewals misstates how long a dead host was silent before its
+   * guest was restarted.
+   */
   SILENCE_AFTER_A_GAP(Invariant.FALSE_RESTART),
 
   /**
@@ -28,7 +31,10 @@ enum KnownFailure {
    */
   LATE_FENCING_WRITE(Invariant.STAYS_DOWN),
 
-  /** After such a write, no message may tell of that death, nor of the guests that are down. */
+  /**
+   * After a {@link #LATE_FENCING_WRITE}, the hosts may fail to report the second death and the
+   * guests that are down.
+   */
   DEATH_HIDDEN_BY_FENCING(Invariant.UNTOLD);
 
   private final Invariant invariant;

@@ -9,7 +9,10 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** A check that no mutant violates may be unable to fail. {@link MutantsTest} plays the mutants. */
+/**
+ * Demands a mutant for each invariant, as proof that its check can fail. {@link MutantsTest} plays
+ * those mutants.
+ */
 class InvariantsTest {
   private static final List<String> NAMES =
       Stream.of(Invariant.values()).map(Invariant::toString).toList();
