@@ -41,7 +41,7 @@ class FrozenStorageTest {
     Path conf =
         Files.write(
             directory.resolve("l.conf"),
-            List.of("io_timeout = 5", "watchdog_fire_timeout = 5", "grace_period = 2"));
+            List.of("io_timeout = 10", "watchdog_fire_timeout = 5", "grace_period = 2"));
     lab = LibvirtLab.configured(directory, _ -> "--leases " + conf);
     // A daemon that ends while it joins leaves a record behind that the next one waits for.
     eventually("it has joined", LONG, () -> status().contains("this host        host id"));
@@ -92,7 +92,7 @@ class FrozenStorageTest {
     return CompletableFuture.supplyAsync(command, task -> Thread.ofPlatform().start(task));
   }
 
-  /** The guest is stopped 40 s after the storage began to hang, so all commands run at once. */
+  /** The host counts as alive for only 60 s after its last renewal, so all commands run at once. */
   private void viewsAnswerWithTheirAge() {
     List<CompletableFuture<String>> answers =
         Stream.of("guests", "why web1", "status", "why --in-use db2", "settings")
@@ -116,7 +116,7 @@ class FrozenStorageTest {
     lab.define("a", "db2", lab.disk("db2.raw"));
     lab.start("a", "web1").succeeded();
     storage("hang");
-    // Status says AT RISK for only 20 s. The other commands may take as long on a busy machine.
+    // Status says AT RISK for only 40 s. The other commands may take as long on a busy machine.
     CompletableFuture<String> atRisk = inBackground(() -> awaitStatus("AT RISK"));
     viewsAnswerWithTheirAge();
     assertThat(atRisk.join())
@@ -126,7 +126,9 @@ class FrozenStorageTest {
                 + " unless it does; check the storage now\n");
     assertThat(awaitStatus("guest web1 was stopped"))
         .containsPattern(
-            "LEASES LOST since " + TIME + ": the storage has not answered for [4-9][0-9] s; ");
+            "LEASES LOST since "
+                + TIME
+                + ": the storage has not answered for ([89]|1[0-9])[0-9] s; ");
     // While libvirt has it stopped, it may still be a holder.
     eventually("no lease has a holder", LONG, () -> !status().contains("exclusive"));
     long begin = System.nanoTime();
