@@ -19,7 +19,7 @@ import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.json.Json;
-import dev.leasehold.report.status.StatusDocument;
+import dev.leasehold.report.status.ReportMaker;
 import dev.leasehold.report.status.StatusSocket;
 import dev.leasehold.report.status.UserCommand;
 import dev.leasehold.report.verdict.DaemonStanding;
@@ -67,7 +67,9 @@ public final class ReportServer implements AutoCloseable {
   private static final int PERMISSION_BITS = 0777;
   private static final Duration WRITE_LIMIT = Duration.ofSeconds(5);
   private static final long RETRY_MILLIS = 100;
-  private static final long KEEP_ALIVE_MILLIS = 1000;
+
+  /** How long a client is kept waiting while no step of its answer ends. */
+  private static final Duration MAX_WORK = Duration.ofSeconds(20);
 
   private final Path path;
   private final StreamListener listener;
@@ -75,13 +77,12 @@ public final class ReportServer implements AutoCloseable {
   private final Semaphore clients = new Semaphore(MAX_CLIENTS);
   private final Semaphore commands = new Semaphore(MAX_COMMANDS, /* fair= */ true);
   private final RateLimiter pace = new RateLimiter(CLIENTS_PER_SECOND);
-  private final Thread jsonLoader =
-      Thread.ofPlatform().daemon().name("leasehold-json").unstarted(ReportServer::loadJson);
 
   @FunctionalInterface
   private interface RequestHandler {
     /** Returns the supplier of the answer to a request; empty if the client gets no answer. */
-    Optional<Supplier<?>> answer(String request, StreamConnection client) throws IOException;
+    Optional<Supplier<?>> answer(String request, int uid, ReportMaker.Client client)
+        throws IOException;
   }
 
   private ReportServer(Path path, StreamListener listener, RequestHandler answerer) {
@@ -105,14 +106,15 @@ public final class ReportServer implements AutoCloseable {
    */
   public static Optional<ReportServer> start(
       Beside sanlock, StatusProvider status, Optional<Notifier> notifier) {
-    return listen(sanlock, (request, client) -> answer(request, client, status, notifier));
+    return listen(
+        sanlock, (request, uid, client) -> answer(request, uid, client, status, notifier));
   }
 
   /** Like {@link #start}, for a daemon that cannot start, and so has only an unchanging report. */
   public static Optional<ReportServer> startWithReport(Beside sanlock, Report report) {
     return listen(
         sanlock,
-        (request, _) ->
+        (request, _, _) ->
             fromMemory(request, () -> report, path -> stateWithoutEngine(report, path)));
   }
 
@@ -143,26 +145,29 @@ public final class ReportServer implements AutoCloseable {
   }
 
   private static Optional<Supplier<?>> answer(
-      String request, StreamConnection client, StatusProvider status, Optional<Notifier> notifier)
+      String request,
+      int uid,
+      ReportMaker.Client client,
+      StatusProvider status,
+      Optional<Notifier> notifier)
       throws IOException {
     if (request.equals(StatusSocket.TEST_NOTIFICATION)) {
-      Optional<String> failure = test(notifier, client.peer().uid());
+      Optional<String> failure = test(notifier, uid);
       return Optional.of(() -> new StatusSocket.TestOutcome(failure));
     }
     Optional<UserCommand> command = UserCommand.parse(request);
     if (command.isPresent()) {
-      return record(command.get(), client.peer().uid(), status.daemon().context().events());
+      return record(command.get(), uid, status.daemon().context().events());
     }
     if (request.equals(StatusSocket.RENEWALS)) {
       return Optional.of(status::renewalRecords);
     }
     if (isPage(request)) {
-      return Optional.of(
-          status.pageForUser(client.peer().uid(), request.equals(StatusSocket.PAGE)));
+      return Optional.of(status.pageForUser(uid, request.equals(StatusSocket.PAGE)));
     }
     Optional<StatusSocket.Question> question = StatusSocket.Question.parse(request);
     return question.isPresent()
-        ? status.answer(question.get(), () -> keepWaiting(client)).map(it -> () -> it)
+        ? status.answer(question.get(), client).map(it -> () -> it)
         : fromMemory(request, status.daemon().context().report(), status.daemon()::stateFor);
   }
 
@@ -268,9 +273,9 @@ public final class ReportServer implements AutoCloseable {
 
   /** Replies as one of {@link #MAX_COMMANDS}. */
   private void replyInTurn(String request, StreamConnection client) throws IOException {
-    try {
-      while (!commands.tryAcquire(KEEP_ALIVE_MILLIS, TimeUnit.MILLISECONDS)) {
-        keepWaiting(client);
+    try (KeepAlive keepAlive = new KeepAlive(client, MAX_WORK)) {
+      while (!commands.tryAcquire(1, TimeUnit.SECONDS)) {
+        keepAlive.keepWaiting();
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -284,44 +289,13 @@ public final class ReportServer implements AutoCloseable {
   }
 
   private void reply(String request, StreamConnection client) throws IOException {
-    Optional<Supplier<?>> answer = answerer.answer(request, client);
+    Optional<byte[]> answer;
+    try (KeepAlive keepAlive = new KeepAlive(client, MAX_WORK)) {
+      answer = answerer.answer(request, client.peer().uid(), keepAlive).map(this::encoded);
+    }
     if (answer.isPresent()) {
-      awaitJson(client);
-      byte[] bytes = encoded(answer.get());
-      client.write(bytes, 0, bytes.length, WRITE_LIMIT);
+      client.write(answer.get(), 0, answer.get().length, WRITE_LIMIT);
     }
-  }
-
-  private static void keepWaiting(StreamConnection client) throws IOException {
-    client.write(new byte[] {' '}, 0, 1, WRITE_LIMIT);
-  }
-
-  /**
-   * Loads Jackson for the first client. That takes seconds on an overloaded host, and the client
-   * must not conclude that the daemon hangs.
-   */
-  private void awaitJson(StreamConnection client) throws IOException {
-    try {
-      while (jsonLoader.getState() != Thread.State.TERMINATED) {
-        keepWaiting(client);
-        startJsonLoader();
-        jsonLoader.join(KEEP_ALIVE_MILLIS);
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-  }
-
-  private synchronized void startJsonLoader() {
-    if (jsonLoader.getState() == Thread.State.NEW) {
-      jsonLoader.start();
-    }
-  }
-
-  private static void loadJson() {
-    Json.prepare(StatusDocument.class);
-    Json.prepare(DaemonReport.class);
-    var _ = Json.line(new Report.Builder("").build());
   }
 
   /** Builds one report at a time, because a large one needs many times its size in heap. */

@@ -118,11 +118,6 @@ public final class Json {
     }
   }
 
-  /** Loads what is needed to write a type, so that the first write is fast. */
-  public static void prepare(Class<?> type) {
-    var _ = Lazy.MAPPER.writerFor(type);
-  }
-
   /** Returns an empty object, for a document whose members depend on its content. */
   public static ObjectNode object() {
     return Lazy.MAPPER.createObjectNode();

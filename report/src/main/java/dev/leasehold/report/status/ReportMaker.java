@@ -31,8 +31,11 @@ public final class ReportMaker {
   /** How often the store is read for the status page, however many people watch it. */
   private static final Duration PAGE_REFRESH = Duration.ofSeconds(3);
 
-  /** How often a waiting command gets a keep-alive byte. */
-  private static final Duration KEEP_ALIVE = Duration.ofMillis(500);
+  /** After a wait of this length, an answer needs newer knowledge of this host. */
+  private static final Duration LONG_WAIT = Duration.ofMillis(500);
+
+  /** How often a wait checks whether a read hangs, and whether the command has gone. */
+  private static final Duration CHECK_INTERVAL = Duration.ofMillis(125);
 
   /** The longest time that a command waits for a scan while the storage keeps answering. */
   private static final Duration MAX_WAIT = Duration.ofMinutes(5);
@@ -53,7 +56,7 @@ public final class ReportMaker {
   @FunctionalInterface
   public interface Client {
     /**
-     * Tells the command that the daemon does not hang.
+     * Says that the work on the answer goes on.
      *
      * @throws IOException if the command has gone
      */
@@ -158,7 +161,7 @@ public final class ReportMaker {
       wait.awaitGuests(guests.get());
     }
     // A HostStatus is costly in a large cluster, so the first one is reused unless it may be stale.
-    boolean isOld = readsGuests || hasPassed(KEEP_ALIVE, askedAt);
+    boolean isOld = readsGuests || hasPassed(LONG_WAIT, askedAt);
     HostStatus status = isOld || hasRead ? known(isOld ? later.get() : host) : first;
     return status.answer(detail, found, guests);
   }
@@ -202,12 +205,10 @@ public final class ReportMaker {
   private final class Wait {
     private final Client client;
     private final long askedAt;
-    private long reportedAt;
 
     Wait(Client client, long askedAt) {
       this.client = client;
       this.askedAt = askedAt;
-      this.reportedAt = askedAt;
     }
 
     void awaitReads(boolean withLeases) throws IOException {
@@ -240,8 +241,7 @@ public final class ReportMaker {
 
     private void await(BooleanSupplier haveEnded) throws IOException {
       try {
-        while (!scanner.await(haveEnded, KEEP_ALIVE.dividedBy(4))
-            && !hasPassed(MAX_WAIT, askedAt)) {
+        while (!scanner.await(haveEnded, CHECK_INTERVAL) && !hasPassed(MAX_WAIT, askedAt)) {
           continueWaiting();
         }
       } catch (InterruptedException e) {
@@ -253,10 +253,7 @@ public final class ReportMaker {
 
     private void continueWaiting() throws IOException {
       scanner.keepResults();
-      if (hasPassed(KEEP_ALIVE, reportedAt)) {
-        client.keepWaiting();
-        reportedAt = clock.bootNanos();
-      }
+      client.keepWaiting();
     }
   }
 

@@ -55,8 +55,9 @@ public final class StatusSocket {
   public static final String HIDDEN_PAGE = "hidden-page\n";
 
   /**
-   * For how long a daemon may send nothing. A healthy daemon answers within milliseconds, whatever
-   * its storage does, but on an overloaded host both it and this command are slower.
+   * For how long a daemon may send nothing. A healthy daemon sends a space twice a second until it
+   * has the answer, whatever its storage does, but on an overloaded host both it and this command
+   * are slower.
    */
   public static final Duration LIMIT = Duration.ofSeconds(3);
 
