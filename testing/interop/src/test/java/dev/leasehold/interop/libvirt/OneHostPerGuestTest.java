@@ -239,9 +239,15 @@ class OneHostPerGuestTest {
         "b", "the autostart", () -> lab.sh("b", "virsh list --autostart --name").contains("web"));
   }
 
+  /** Only a recorded snapshot can follow. A record that has the later edit has the snapshot too. */
   private void itIsStartedByHandOnTheOtherHost() {
-    lab.sh("b", "virsh destroy web; virsh snapshot-create-as web kept");
+    lab.destroy("b", "web");
     cluster.awaitState("web", "stopped");
+    lab.sh("b", "virsh snapshot-create-as web kept; virsh setmaxmem web 81920 --config");
+    lab.await(
+        "b",
+        "the record of the edit",
+        () -> lab.leasehold("a", "guests", "web", "--xml").output().contains(">81920<"));
     lab.sh("a", lab.leasehold() + " guests web --xml | virsh define /dev/stdin");
     lab.startSoon("a", "web");
 
