@@ -27,7 +27,7 @@ final class KeepAlive implements ReportMaker.Client, AutoCloseable {
   private final Duration maxWork;
   private final Future<?> task;
 
-  // This object's monitor guards the other fields.
+  // This object's monitor guards the following fields.
   private long lastProgress = System.nanoTime();
   private Optional<IOException> failure = Optional.empty();
   private boolean isClosed;
@@ -65,7 +65,10 @@ final class KeepAlive implements ReportMaker.Client, AutoCloseable {
     lastProgress = System.nanoTime();
   }
 
-  /** Ends the spaces. None is sent after this call, so none can land inside the answer. */
+  /**
+   * Stops sending spaces. Call this before writing the answer, because a space inside the JSON
+   * could corrupt it.
+   */
   @Override
   public synchronized void close() {
     isClosed = true;

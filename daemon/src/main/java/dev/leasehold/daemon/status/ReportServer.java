@@ -68,7 +68,10 @@ public final class ReportServer implements AutoCloseable {
   private static final Duration WRITE_LIMIT = Duration.ofSeconds(5);
   private static final long RETRY_MILLIS = 100;
 
-  /** How long a client is kept waiting while no step of its answer ends. */
+  /**
+   * If a thread makes no progress on an answer for this long, its client gets no more keep-alives,
+   * and times out.
+   */
   private static final Duration MAX_WORK = Duration.ofSeconds(20);
 
   private final Path path;

@@ -31,10 +31,16 @@ public final class ReportMaker {
   /** How often the store is read for the status page, however many people watch it. */
   private static final Duration PAGE_REFRESH = Duration.ofSeconds(3);
 
-  /** After a wait of this length, an answer needs newer knowledge of this host. */
+  /**
+   * If a command has waited this long for reads, this host's state is collected again for its
+   * answer.
+   */
   private static final Duration LONG_WAIT = Duration.ofMillis(500);
 
-  /** How often a wait checks whether a read hangs, and whether the command has gone. */
+  /**
+   * How often a thread that waits for a read checks whether that read hangs, and whether the
+   * command has disconnected.
+   */
   private static final Duration CHECK_INTERVAL = Duration.ofMillis(125);
 
   /** The longest time that a command waits for a scan while the storage keeps answering. */
@@ -56,7 +62,7 @@ public final class ReportMaker {
   @FunctionalInterface
   public interface Client {
     /**
-     * Says that the work on the answer goes on.
+     * Reports progress on the answer, so that the daemon keeps the command from timing out.
      *
      * @throws IOException if the command has gone
      */

@@ -239,7 +239,11 @@ class OneHostPerGuestTest {
         "b", "the autostart", () -> lab.sh("b", "virsh list --autostart --name").contains("web"));
   }
 
-  /** Only a recorded snapshot can follow. A record that has the later edit has the snapshot too. */
+  /**
+   * A snapshot follows its guest only once it is in the guest's record, which no command shows. So
+   * the guest's memory is changed after the snapshot, and the test waits until the record has that
+   * change.
+   */
   private void itIsStartedByHandOnTheOtherHost() {
     lab.destroy("b", "web");
     cluster.awaitState("web", "stopped");
